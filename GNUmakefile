@@ -120,9 +120,12 @@ docs-check: ## Fail when docs/ is not what would be generated
 	scripts/docs.sh bin/docs
 	diff -ru docs bin/docs
 
+# BENCH narrows the benchmarks, as -bench of go test does.
+BENCH ?= .
+
 .PHONY: bench
 bench: ## Measure calls, bytes and times beside a bare loop (VMS=100 for one number)
-	scripts/with-cli.sh go run ./internal/bench
+	scripts/with-cli.sh go test -timeout $(TIMEOUT) -bench '$(BENCH)' -benchtime 1x ./internal/bench
 
 .PHONY: release-snapshot
 release-snapshot: ## Make a whole release in dist/, signed with a throwaway key, and publish nothing

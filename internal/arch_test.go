@@ -50,7 +50,7 @@ var arrows = map[string][]string{
 	"seed":        {},
 	"pvelab":      {},
 	"acctest":     {"provider", "framework", "privileges", "proxmox", "pvelab"},
-	"bench":       {"acctest", "provider", "pvelab", "lifecycle", "proxmox"},
+	"bench":       {"acctest", "pvelab", "lifecycle", "proxmox"},
 	"live":        {"acctest"},
 	"docgen":      {"provider", "resources", "framework", "privileges", "proxmox"},
 	"demo":        {"acctest", "pvelab", "proxmox"},

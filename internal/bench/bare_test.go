@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -21,15 +22,15 @@ type bare struct {
 	poll time.Duration
 }
 
-func (b *bench) bare() *bare {
+func (d *driver) bare() *bare {
 	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(b.lab.CAPEM())
-	id, secret := b.lab.Token("full")
+	roots.AppendCertsFromPEM(d.lab.CAPEM())
+	id, secret := d.lab.Token("full")
 	transport := &http.Transport{
 		TLSClientConfig:     &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12, ClientSessionCache: tls.NewLRUClientSessionCache(0)},
 		MaxIdleConnsPerHost: parallelism,
 	}
-	return &bare{endpoint: b.lab.URL(), token: id + "=" + secret, http: &http.Client{Transport: transport}, poll: 100 * time.Millisecond}
+	return &bare{endpoint: d.lab.URL(), token: id + "=" + secret, http: &http.Client{Transport: transport}, poll: 100 * time.Millisecond}
 }
 
 func (b *bare) get(ctx context.Context, format string, args ...any) error {
@@ -89,4 +90,30 @@ func (b *bare) task(ctx context.Context, method, path string, form url.Values) e
 		}
 		time.Sleep(b.poll)
 	}
+}
+
+func bareVM(vmid int) string { return fmt.Sprintf("/nodes/%s/qemu/%d", node, vmid) }
+
+// create clones, grows, configures and starts a VM.
+func (b *bare) create(ctx context.Context, vmid int) error {
+	clone := url.Values{"newid": {fmt.Sprint(vmid)}, "name": {fmt.Sprint("bare-", vmid)}, "full": {"1"}, "storage": {storage}}
+	config := url.Values{"cores": {"1"}, "tags": {"bench"}, "net0": {"virtio,bridge=vmbr0,firewall=1"}, "agent": {"1"}}
+	return cmp.Or(
+		b.task(ctx, http.MethodPost, bareVM(template)+"/clone", clone),
+		b.task(ctx, http.MethodPut, bareVM(vmid)+"/resize", url.Values{"disk": {"scsi0"}, "size": {"5G"}}),
+		b.call(ctx, http.MethodPut, bareVM(vmid)+"/config", config, nil),
+		b.task(ctx, http.MethodPost, bareVM(vmid)+"/status/start", url.Values{}),
+	)
+}
+
+func (b *bare) stop(ctx context.Context, vmid int) error {
+	return b.task(ctx, http.MethodPost, bareVM(vmid)+"/status/shutdown", url.Values{})
+}
+
+func (b *bare) update(ctx context.Context, vmid int) error {
+	return b.call(ctx, http.MethodPut, bareVM(vmid)+"/config", url.Values{"cores": {"2"}}, nil)
+}
+
+func (b *bare) destroy(ctx context.Context, vmid int) error {
+	return b.task(ctx, http.MethodDelete, bareVM(vmid), nil)
 }

@@ -1,0 +1,187 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+// BenchmarkVMs goes through the life of 1, 100 and 1,000 VMs, or as many as VMS says.
+func BenchmarkVMs(b *testing.B) {
+	for size := range strings.FieldsSeq(cmp.Or(os.Getenv("VMS"), "1 100 1000")) {
+		n, err := strconv.Atoi(size)
+		if err != nil || n < 1 || n > 5000 {
+			b.Fatalf("VMS has %q: give numbers from 1 to 5000", size)
+		}
+		b.Run(size, func(b *testing.B) { life(b, n) })
+	}
+}
+
+func life(b *testing.B, n int) {
+	b.Helper()
+	d := newDriver(b, swift, n, "vm")
+	bare := d.bare()
+	d.apply(b, "create", vms(n, 1, "running"), each(bareID, n, bare.create))
+	guests := d.guests(b)
+	b.Run("client_refresh", func(b *testing.B) { d.refresh(b, guests, false) })
+	b.Run("client_refresh_agent", func(b *testing.B) { d.refresh(b, guests, true) })
+	d.plan(b, "plan_agent", nil)
+	if n > 100 {
+		// The CLI writes its whole state anew for each change: that would be most of the time.
+		b.Run("client_destroy", func(b *testing.B) { d.destroy(b, guests) })
+		return
+	}
+	d.apply(b, "stop", vms(n, 1, "stopped"), each(bareID, n, bare.stop))
+	d.plan(b, "plan", nil)
+	d.apply(b, "update", vms(n, 2, "stopped"), each(bareID, n, bare.update))
+	d.apply(b, "destroy", vms(0, 2, "stopped"), each(bareID, n, bare.destroy))
+}
+
+func vms(n, cores int, power string) string {
+	return fmt.Sprintf(`
+resource "proxmox_vm" "many" {
+  count    = %d
+  name     = "bench-${count.index}"
+  template = %d
+  cpu      = { cores = %d }
+  tags     = ["bench"]
+  disks    = { scsi0 = { size_gib = 5 } }
+  network  = { net0 = { bridge = "vmbr0", firewall = true } }
+  agent    = { enabled = true }
+  power    = %q
+}
+`, n, template, cores, power)
+}
+
+// guests are those in the state.
+func (d *driver) guests(b *testing.B) []proxmox.Guest {
+	b.Helper()
+	state, err := d.State()
+	must(b, err)
+	var guests []proxmox.Guest
+	for _, vm := range state.Resources {
+		guests = append(guests, proxmox.Guest{Kind: proxmox.KindVM, VMID: int(vm.Values["vmid"].(float64)), UID: vm.Values["uid"].(string), Node: node})
+	}
+	if len(guests) != d.n {
+		b.Fatalf("the state holds %d VMs, not %d", len(guests), d.n)
+	}
+	return guests
+}
+
+// client is a new one, without anything cached.
+func (d *driver) client(b *testing.B) *proxmox.Client {
+	b.Helper()
+	id, secret := d.lab.Token("full")
+	client, err := proxmox.New(proxmox.Options{
+		Connection: proxmox.Connection{Endpoint: d.lab.URL(), TokenID: id, TokenSecret: secret, CAPEM: d.lab.CAPEM()},
+		VMIDRange:  proxmox.VMIDRange{First: firstID, Last: lastID},
+	})
+	must(b, err)
+	return client
+}
+
+// refresh measures a refresh by the client alone.
+func (d *driver) refresh(b *testing.B, guests []proxmox.Guest, agent bool) {
+	b.Helper()
+	d.measure(b, 10, func(ctx context.Context) error {
+		client := d.client(b)
+		return each(0, d.n, func(ctx context.Context, i int) error {
+			look, err := client.Inspect(ctx, guests[i])
+			if err == nil && look.Standing != proxmox.Ours {
+				err = look.Err(guests[i])
+			}
+			if err == nil && agent {
+				_, err = client.VMs.AgentInterfaces(ctx, node, guests[i].VMID)
+			}
+			return err
+		})(ctx)
+	}, func(ctx context.Context) error {
+		bare := d.bare()
+		// Without the lists nobody knows where a guest is, and whether it runs.
+		lists := errors.Join(bare.get(ctx, "/cluster/resources"), bare.get(ctx, "/nodes/%s/qemu", node))
+		return errors.Join(lists, each(0, d.n, func(ctx context.Context, i int) error {
+			err := bare.get(ctx, "%s/pending", bareVM(guests[i].VMID))
+			if err == nil && agent {
+				err = bare.get(ctx, "%s/agent/network-get-interfaces", bareVM(guests[i].VMID))
+			}
+			return err
+		})(ctx))
+	})
+}
+
+// destroy measures the destruction of running VMs by the client alone.
+func (d *driver) destroy(b *testing.B, guests []proxmox.Guest) {
+	b.Helper()
+	client, bare := d.client(b), d.bare()
+	d.measure(b, 1, each(0, d.n, func(ctx context.Context, i int) error {
+		_, err := lifecycle.Destroy(ctx, client, guests[i], lifecycle.DestroyOptions{ShutdownTimeout: time.Minute, ForceStop: true})
+		return err
+	}), each(bareID, d.n, func(ctx context.Context, vmid int) error {
+		return errors.Join(bare.stop(ctx, vmid), bare.destroy(ctx, vmid))
+	}))
+}
+
+// BenchmarkContainers makes a hundred containers, and plans them.
+func BenchmarkContainers(b *testing.B) {
+	d := newDriver(b, swift, 100, "container")
+	bare := d.bare()
+	d.apply(b, "create", `
+resource "proxmox_container" "many" {
+  count       = 100
+  hostname    = "bench-${count.index}"
+  template    = "local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"
+  root_volume = { storage = "local-lvm", size_gib = 1 }
+  network     = { net0 = { bridge = "vmbr0", ipv4 = { address = "10.99.0.60/24" } } }
+}
+`, nil)
+	d.plan(b, "plan", each(firstID, d.n, func(ctx context.Context, vmid int) error {
+		return bare.get(ctx, "/nodes/%s/lxc/%d/pending", node, vmid)
+	}))
+}
+
+// BenchmarkFirewall makes a list of 200 rules, plans it, and puts one more into its middle.
+func BenchmarkFirewall(b *testing.B) {
+	d := newDriver(b, swift, 1, "list")
+	rules := make([]string, 200)
+	for i := range rules {
+		rules[i] = fmt.Sprintf(`{ direction = "in", action = "ACCEPT", protocol = "tcp", destination_port = "%d" }`, 1000+i)
+	}
+	group := func(rules []string) string {
+		return fmt.Sprintf(`
+resource "proxmox_firewall" "group" {
+  scope   = { security_group = "bench" }
+  foreign = true
+  rules   = [%s]
+}
+`, strings.Join(rules, ",\n"))
+	}
+	bare := d.bare()
+	must(b, bare.call(b.Context(), http.MethodPost, "/cluster/firewall/groups", url.Values{"group": {"bare"}}, nil))
+	insert := func(ctx context.Context, _ int) error {
+		return bare.call(ctx, http.MethodPost, "/cluster/firewall/groups/bare", url.Values{"type": {"in"}, "action": {"ACCEPT"}, "enable": {"1"}}, nil)
+	}
+	d.apply(b, "create", group(rules), each(0, len(rules), insert))
+	d.plan(b, "plan", func(ctx context.Context) error { return bare.get(ctx, "/cluster/firewall/groups/bare") })
+	d.apply(b, "insert", group(slices.Insert(rules, 100, `{ direction = "in", action = "DROP", protocol = "udp" }`)), each(0, 1, insert))
+}
+
+// BenchmarkRealPace makes sixty VMs on a lab whose tasks take as long as PVE's. The floor is
+// the lab's own time: the same tasks, with the end of each noticed at once.
+func BenchmarkRealPace(b *testing.B) {
+	d := newDriver(b, 1, 60, "vm")
+	bare := d.bare()
+	bare.poll = 10 * time.Millisecond
+	d.apply(b, "create", vms(d.n, 1, "running"), each(bareID, d.n, bare.create))
+}
