@@ -233,19 +233,18 @@ func (s *FirewallService) Members(ctx context.Context, scope FirewallScope, set 
 	return list, digest, err
 }
 
-// Sets lists the names of a scope's IP sets.
-func (s *FirewallService) Sets(ctx context.Context, scope FirewallScope) ([]string, error) {
+// Sets reads a scope's IP sets, as their comments by name, and the digest of that list.
+func (s *FirewallService) Sets(ctx context.Context, scope FirewallScope) (map[string]string, string, error) {
 	var list []struct {
-		Name string `json:"name"`
+		Name    string `json:"name"`
+		Comment string `json:"comment"`
 	}
-	if err := s.c.get(ctx, scope.path("ipset"), nil, &list); err != nil {
-		return nil, err
+	digest, err := s.list(ctx, scope.path("ipset"), &list)
+	sets := make(map[string]string, len(list))
+	for _, each := range list {
+		sets[each.Name] = each.Comment
 	}
-	names := make([]string, len(list))
-	for i, each := range list {
-		names[i] = each.Name
-	}
-	return names, nil
+	return sets, digest, err
 }
 
 // Groups lists the security groups: their comments by name.

@@ -185,6 +185,12 @@ func (s *FirewallService) CreateSet(ctx context.Context, p FirewallPermission, s
 	return s.change(ctx, p, scope, http.MethodPost, []string{"ipset"}, url.Values{"name": {name}})
 }
 
+// CommentSet changes the comment of an IP set; "" removes it. PVE does that when a set is
+// renamed, also to the name that it has.
+func (s *FirewallService) CommentSet(ctx context.Context, p FirewallPermission, scope FirewallScope, name, comment, digest string) error {
+	return s.change(ctx, p, scope, http.MethodPost, []string{"ipset"}, url.Values{"name": {name}, "rename": {name}, "comment": {comment}, "digest": {digest}})
+}
+
 // DeleteSet removes an IP set with its members.
 func (s *FirewallService) DeleteSet(ctx context.Context, p FirewallPermission, scope FirewallScope, name string) error {
 	return s.change(ctx, p, scope, http.MethodDelete, []string{"ipset", name}, url.Values{"force": {codec.FormatBool(true)}})
@@ -199,7 +205,7 @@ func (s *FirewallService) AddMember(ctx context.Context, p FirewallPermission, s
 	return s.change(ctx, p, scope, http.MethodPost, []string{"ipset", set}, params)
 }
 
-// UpdateMember changes whether a member of an IP set matches.
+// UpdateMember changes whether a member of an IP set matches, and its comment.
 func (s *FirewallService) UpdateMember(ctx context.Context, p FirewallPermission, scope FirewallScope, set string, member FirewallMember, digest string) error {
 	params := url.Values{"nomatch": {codec.FormatBool(bool(member.NoMatch))}, "digest": {digest}}
 	if member.Comment != "" {
@@ -218,7 +224,7 @@ func (s *FirewallService) CreateAlias(ctx context.Context, p FirewallPermission,
 	return s.change(ctx, p, scope, http.MethodPost, []string{"aliases"}, alias.params())
 }
 
-// UpdateAlias gives an alias another address.
+// UpdateAlias gives an alias another address or comment.
 func (s *FirewallService) UpdateAlias(ctx context.Context, p FirewallPermission, scope FirewallScope, alias FirewallAlias, digest string) error {
 	params := alias.params()
 	params.Del("name")

@@ -209,12 +209,12 @@ func (s *FirewallService) membersNamed(ctx context.Context, scope FirewallScope)
 	if !scope.OfGuest() && scope.Kind != FirewallCluster {
 		return nil, nil
 	}
-	sets, err := s.Sets(ctx, scope)
+	sets, _, err := s.Sets(ctx, scope)
 	if err != nil {
 		return nil, err
 	}
 	var named []FirewallName
-	for _, set := range sets {
+	for set := range sets {
 		members, _, err := s.Members(ctx, scope, set)
 		if err != nil && !apierrors.IsNotFound(err) {
 			return nil, err

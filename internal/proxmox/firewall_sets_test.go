@@ -18,7 +18,7 @@ func TestFirewallLists(t *testing.T) {
 	t.Parallel()
 	const cluster = "/cluster/firewall"
 	c := script(t,
-		pvetest.On("GET "+cluster+"/ipset").Data([]any{map[string]any{"name": "admins", "digest": "x"}, map[string]any{"name": "blocked"}}),
+		pvetest.On("GET "+cluster+"/ipset").Data([]any{map[string]any{"name": "admins", "comment": "staff", "digest": "x"}, map[string]any{"name": "blocked"}}),
 		pvetest.On("GET "+cluster+"/ipset/admins").Data([]any{map[string]any{"cidr": "10.0.0.0/8", "digest": "m"}, map[string]any{"cidr": "10.1.0.0/16", "nomatch": 1, "comment": "not these", "digest": "m"}}),
 		pvetest.On("GET "+cluster+"/aliases").Data([]any{map[string]any{"name": "office", "cidr": "192.0.2.1", "comment": "c", "ipversion": 4, "digest": "a"}}),
 		pvetest.On("GET "+cluster+"/groups").Data([]any{map[string]any{"group": "web", "comment": "the web"}, map[string]any{"group": "db"}}),
@@ -26,7 +26,7 @@ func TestFirewallLists(t *testing.T) {
 		pvetest.On("GET /nodes/pve1/lxc/110/firewall/options").Data(map[string]any{"enable": 1, "policy_in": "DROP", "digest": "o"}),
 	)
 	ctx, scope := t.Context(), FirewallScope{Kind: FirewallCluster}
-	if sets, err := c.Firewall.Sets(ctx, scope); err != nil || !reflect.DeepEqual(sets, []string{"admins", "blocked"}) {
+	if sets, digest, err := c.Firewall.Sets(ctx, scope); err != nil || digest != "x" || !reflect.DeepEqual(sets, map[string]string{"admins": "staff", "blocked": ""}) {
 		t.Errorf("sets %v, %v", sets, err)
 	}
 	members, digest, err := c.Firewall.Members(ctx, scope, "admins")
@@ -59,7 +59,7 @@ func TestFirewallListsFail(t *testing.T) {
 	reads := map[string]func(context.Context, *Client) error{
 		"/cluster/firewall/rules":   func(ctx context.Context, c *Client) error { _, err := c.Firewall.Rules(ctx, scope); return err },
 		"/cluster/firewall/options": func(ctx context.Context, c *Client) error { _, err := c.Firewall.Options(ctx, scope); return err },
-		"/cluster/firewall/ipset":   func(ctx context.Context, c *Client) error { _, err := c.Firewall.Sets(ctx, scope); return err },
+		"/cluster/firewall/ipset":   func(ctx context.Context, c *Client) error { _, _, err := c.Firewall.Sets(ctx, scope); return err },
 		"/cluster/firewall/ipset/admins": func(ctx context.Context, c *Client) error {
 			_, _, err := c.Firewall.Members(ctx, scope, "admins")
 			return err

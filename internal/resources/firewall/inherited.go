@@ -23,6 +23,8 @@ func (m model) part(name string) attr.Value {
 		return m.IPSets
 	case "aliases":
 		return m.Aliases
+	case "comments":
+		return m.Comments
 	case "spoof_protection":
 		return m.Spoofing
 	}
@@ -31,7 +33,7 @@ func (m model) part(name string) attr.Value {
 
 // parts are the names of all that an import may fill.
 var parts = func() []string {
-	all := []string{"comment", "rules", "ip_sets", "aliases", "spoof_protection"}
+	all := []string{"comment", "rules", "ip_sets", "aliases", "comments", "spoof_protection"}
 	for _, o := range options {
 		all = append(all, o.name)
 	}
@@ -61,6 +63,8 @@ func (m model) without(names []string) model {
 			m.IPSets = types.MapNull(membersType)
 		case "aliases":
 			m.Aliases = types.MapNull(types.StringType)
+		case "comments":
+			m.Comments = types.MapNull(types.StringType)
 		case "spoof_protection":
 			m.Spoofing = types.MapNull(membersType)
 		default:

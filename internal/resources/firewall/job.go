@@ -50,6 +50,8 @@ type current struct {
 	// sets are those of the resource that exist.
 	sets    map[string]map[string]proxmox.FirewallMember
 	aliases map[string]proxmox.FirewallAlias
+	// setComments are read only where the resource has comments.
+	setComments map[string]string
 	// group tells whether the security group exists.
 	group   bool
 	comment string
@@ -74,7 +76,7 @@ func (j *job) run(ctx context.Context) error {
 	defer release()
 	wait := firstWait
 	for attempt := 1; ; attempt++ {
-		err := j.once(ctx)
+		err := sequence(ctx, j.once, j.writeComments)
 		if err == nil || !again(err) || attempt == tries {
 			return err
 		}

@@ -167,16 +167,24 @@ func addMember(set, cidr string, except bool) func(context.Context, *job) error 
 
 func updateMember(set, cidr string, except bool) func(context.Context, *job) error {
 	return func(ctx context.Context, j *job) error {
-		digest, err := j.readSet(ctx, set)
-		if err != nil {
-			return err
-		}
-		member := j.cur.sets[set][cidr]
-		member.NoMatch = codec.Bool(except)
-		return j.change(ctx, func(p proxmox.FirewallPermission) error {
-			return j.client.Firewall.UpdateMember(ctx, p, j.scope, set, member, digest)
-		})
+		return j.editMember(ctx, set, cidr, func(member *proxmox.FirewallMember) { member.NoMatch = codec.Bool(except) })
 	}
+}
+
+// editMember reads a member and writes it back: PVE forgets what a change leaves out.
+func (j *job) editMember(ctx context.Context, set, cidr string, edit func(*proxmox.FirewallMember)) error {
+	digest, err := j.readSet(ctx, set)
+	if err != nil {
+		return err
+	}
+	member, exists := j.cur.sets[set][cidr]
+	if !exists {
+		return errMoved
+	}
+	edit(&member)
+	return j.change(ctx, func(p proxmox.FirewallPermission) error {
+		return j.client.Firewall.UpdateMember(ctx, p, j.scope, set, member, digest)
+	})
 }
 
 func removeMember(set, cidr string) func(context.Context, *job) error {
@@ -193,15 +201,24 @@ func removeMember(set, cidr string) func(context.Context, *job) error {
 
 func updateAlias(name, cidr string) func(context.Context, *job) error {
 	return func(ctx context.Context, j *job) error {
-		digest, err := j.aliasDigest(ctx)
-		if err != nil {
-			return err
-		}
-		alias := proxmox.FirewallAlias{Name: name, CIDR: cidr, Comment: j.cur.aliases[name].Comment}
-		return j.change(ctx, func(p proxmox.FirewallPermission) error {
-			return j.client.Firewall.UpdateAlias(ctx, p, j.scope, alias, digest)
-		})
+		return j.editAlias(ctx, name, func(alias *proxmox.FirewallAlias) { alias.CIDR = cidr })
 	}
+}
+
+// editAlias is [job.editMember] for an alias.
+func (j *job) editAlias(ctx context.Context, name string, edit func(*proxmox.FirewallAlias)) error {
+	digest, err := j.aliasDigest(ctx)
+	if err != nil {
+		return err
+	}
+	alias, exists := j.cur.aliases[name]
+	if !exists {
+		return errMoved
+	}
+	edit(&alias)
+	return j.change(ctx, func(p proxmox.FirewallPermission) error {
+		return j.client.Firewall.UpdateAlias(ctx, p, j.scope, alias, digest)
+	})
 }
 
 // changeNames makes the changes that are due. What was found when the job began

@@ -27,7 +27,7 @@ func (j *job) read(ctx context.Context) error {
 			return nil
 		}
 	}
-	return sequence(ctx, j.readRules, j.readOptions, j.readSets, j.readAliases)
+	return sequence(ctx, j.readRules, j.readOptions, j.readSets, j.readAliases, j.readSetComments)
 }
 
 func (j *job) readRules(ctx context.Context) (err error) {

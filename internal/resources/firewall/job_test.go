@@ -99,7 +99,7 @@ func (b *bench) state(ctx context.Context) traffic.Firewall {
 	must(b.t, err)
 	options, err := b.watcher.Firewall.Options(ctx, scope)
 	must(b.t, err)
-	names, err := b.watcher.Firewall.Sets(ctx, scope)
+	names, _, err := b.watcher.Firewall.Sets(ctx, scope)
 	must(b.t, err)
 	aliases, _, err := b.watcher.Firewall.Aliases(ctx, scope)
 	must(b.t, err)
@@ -107,7 +107,7 @@ func (b *bench) state(ctx context.Context) traffic.Firewall {
 	for _, alias := range aliases {
 		has.aliases[alias.Name] = alias.CIDR
 	}
-	for _, name := range names {
+	for name := range names {
 		list, _, err := b.watcher.Firewall.Members(ctx, scope, name)
 		must(b.t, err)
 		has.sets[name] = members{}

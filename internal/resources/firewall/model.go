@@ -34,6 +34,7 @@ type model struct {
 	Rules      types.List   `tfsdk:"rules"`
 	IPSets     types.Map    `tfsdk:"ip_sets"`
 	Aliases    types.Map    `tfsdk:"aliases"`
+	Comments   types.Map    `tfsdk:"comments"`
 	Spoofing   types.Map    `tfsdk:"spoof_protection"`
 	AcceptRisk types.Bool   `tfsdk:"accept_lockout_risk"`
 
@@ -151,7 +152,9 @@ type ruleset struct {
 	options map[string]string
 	sets    map[string]members
 	aliases map[string]string
-	comment string
+	// comment is a security group's; comments are by their keys as configured, see [subjectOf].
+	comment  string
+	comments map[string]string
 }
 
 // members of an IP set: whether each is taken out of a larger one, by address.
@@ -164,7 +167,7 @@ const filterSet = "ipfilter-"
 func (m model) ruleset() ruleset {
 	want := ruleset{
 		managed: !m.Rules.IsNull(), options: map[string]string{},
-		sets: map[string]members{}, aliases: map[string]string{}, comment: m.Comment.ValueString(),
+		sets: map[string]members{}, aliases: map[string]string{}, comment: m.Comment.ValueString(), comments: knownTexts(m.Comments),
 	}
 	for _, each := range m.ruleModels() {
 		want.rules = append(want.rules, m.marker().put(plainRule(each.rule())))
@@ -175,10 +178,8 @@ func (m model) ruleset() ruleset {
 			want.options[o.key] = value
 		}
 	}
-	for name, value := range m.Aliases.Elements() {
-		if text, ok := value.(types.String); ok && !text.IsNull() && !text.IsUnknown() {
-			want.aliases[name] = plainNetwork(text.ValueString())
-		}
+	for name, address := range knownTexts(m.Aliases) {
+		want.aliases[name] = plainNetwork(address)
 	}
 	for prefix, sets := range map[string]types.Map{"": m.IPSets, filterSet: m.Spoofing} {
 		for name, value := range sets.Elements() {
@@ -188,6 +189,17 @@ func (m model) ruleset() ruleset {
 		}
 	}
 	return want
+}
+
+// knownTexts are the elements of a map of texts that are neither null nor unknown.
+func knownTexts(m types.Map) map[string]string {
+	texts := map[string]string{}
+	for key, value := range m.Elements() {
+		if text, ok := value.(types.String); ok && !text.IsNull() && !text.IsUnknown() {
+			texts[key] = text.ValueString()
+		}
+	}
+	return texts
 }
 
 func (m model) ruleModels() []ruleModel {
@@ -232,7 +244,10 @@ func (m *model) take(had, has ruleset) {
 		m.takeOptions(has.options)
 	}
 	if !m.Aliases.IsNull() {
-		m.Aliases = renewed(types.StringType, m.Aliases, had.aliases, has.aliases, textValue, func(a, b string) bool { return a == b })
+		m.Aliases = renewed(types.StringType, m.Aliases, had.aliases, has.aliases, textValue, sameText)
+	}
+	if !m.Comments.IsNull() {
+		m.Comments = renewed(types.StringType, m.Comments, had.comments, has.comments, textValue, sameText)
 	}
 	ordinary, filters := has.byKind()
 	hadOrdinary, hadFilters := had.byKind()
@@ -288,6 +303,8 @@ func (m *model) takeOptions(has map[string]string) {
 
 func textValue(text string) attr.Value { return types.StringValue(text) }
 
+func sameText(a, b string) bool { return a == b }
+
 // value is a set as it is configured.
 func (m members) value() attr.Value {
 	found := make([]attr.Value, 0, len(m))
@@ -321,6 +338,7 @@ func (m *model) all() {
 	m.Rules = types.ListValueMust(ruleType, nil)
 	m.IPSets = types.MapValueMust(membersType, nil)
 	m.Aliases = types.MapValueMust(types.StringType, nil)
+	m.Comments = types.MapValueMust(types.StringType, nil)
 	m.Spoofing = types.MapValueMust(membersType, nil)
 }
 
@@ -332,7 +350,7 @@ func (m *model) trim() {
 	if len(m.Rules.Elements()) == 0 {
 		m.Rules = types.ListNull(ruleType)
 	}
-	for each, element := range map[*types.Map]attr.Type{&m.IPSets: membersType, &m.Aliases: types.StringType, &m.Spoofing: membersType} {
+	for each, element := range map[*types.Map]attr.Type{&m.IPSets: membersType, &m.Aliases: types.StringType, &m.Comments: types.StringType, &m.Spoofing: membersType} {
 		if len(each.Elements()) == 0 {
 			*each = types.MapNull(element)
 		}
@@ -395,5 +413,5 @@ func (r ruleset) equal(want ruleset) bool {
 		}
 	}
 	return (!want.managed || slices.Equal(r.rules, want.rules)) && (want.comment == "" || want.comment == r.comment) &&
-		maps.EqualFunc(r.sets, want.sets, maps.Equal[members, members]) && maps.Equal(r.aliases, want.aliases)
+		maps.EqualFunc(r.sets, want.sets, maps.Equal[members, members]) && maps.Equal(r.aliases, want.aliases) && maps.Equal(r.comments, want.comments)
 }

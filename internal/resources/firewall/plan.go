@@ -121,6 +121,7 @@ func (d *draft) settle(ctx context.Context) ruleset {
 		"options":          maps.Equal(want.options, was.options),
 		"rules":            want.managed == was.managed && slices.Equal(want.rules, was.rules),
 		"aliases":          maps.Equal(want.aliases, was.aliases),
+		"comments":         maps.Equal(want.comments, was.comments),
 		"ip_sets":          maps.EqualFunc(sets, hadSets, maps.Equal[members, members]),
 		"spoof_protection": maps.EqualFunc(filters, hadFilters, maps.Equal[members, members]),
 	} {

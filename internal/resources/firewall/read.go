@@ -96,12 +96,14 @@ func (j *job) has(ctx context.Context, all bool) (ruleset, error) {
 	if err := j.whereabouts(ctx, all); err != nil {
 		return ruleset{}, err
 	}
+	var setComments map[string]string
+	var err error
 	if all {
-		if err := j.wantAll(ctx); err != nil {
+		if setComments, err = j.wantAll(ctx); err != nil {
 			return ruleset{}, err
 		}
 	}
-	err := j.read(ctx)
+	err = j.read(ctx)
 	if apierrors.IsUnavailable(err) && j.scope.OfGuest() {
 		// The node is away, but the file is the cluster's.
 		err = sequence(ctx, j.elsewhere, j.read)
@@ -113,6 +115,9 @@ func (j *job) has(ctx context.Context, all bool) (ruleset, error) {
 		return ruleset{}, errNoGroup
 	}
 	has := j.found()
+	if all {
+		has.comments = j.cur.allComments(setComments)
+	}
 	if j.scope.OfGuest() && !all && !has.equal(j.want) {
 		// It may be another guest's. What cannot be told now is left to the gate.
 		if err := j.known(ctx); isLost(err) {
@@ -153,33 +158,32 @@ func (j *job) elsewhere(ctx context.Context) error {
 	return errors.New("no other node is online")
 }
 
-// wantAll makes the job one about all that the firewall has.
-func (j *job) wantAll(ctx context.Context) error {
+// wantAll makes the job one about all that the firewall has. It returns the comments of the sets.
+func (j *job) wantAll(ctx context.Context) (sets map[string]string, err error) {
 	j.want = ruleset{managed: true, sets: map[string]members{}, aliases: map[string]string{}}
 	if j.scope.Kind == proxmox.FirewallGroup || j.scope.Kind == proxmox.FirewallNode {
-		return nil
+		return sets, nil
 	}
-	sets, err := j.client.Firewall.Sets(ctx, j.scope)
-	if err != nil {
-		return err
+	if sets, _, err = j.client.Firewall.Sets(ctx, j.scope); err != nil {
+		return nil, err
 	}
-	for _, name := range sets {
+	for name := range sets {
 		j.want.sets[name] = members{}
 	}
 	if _, err := j.aliasDigest(ctx); err != nil {
-		return err
+		return nil, err
 	}
 	for name := range j.cur.aliases {
 		j.want.aliases[name] = ""
 	}
-	return nil
+	return sets, nil
 }
 
 // found is what was read, of what the job is about.
 func (j *job) found() ruleset {
 	has := ruleset{
 		managed: j.want.managed, rules: j.owned(j.cur.rules.Rules), options: map[string]string{},
-		sets: map[string]members{}, aliases: map[string]string{}, comment: j.cur.comment,
+		sets: map[string]members{}, aliases: map[string]string{}, comment: j.cur.comment, comments: map[string]string{},
 	}
 	for name, set := range j.cur.sets {
 		has.sets[name] = members{}
@@ -191,6 +195,9 @@ func (j *job) found() ruleset {
 		if _, ours := j.want.aliases[name]; ours {
 			has.aliases[name] = alias.CIDR
 		}
+	}
+	for key := range j.want.comments {
+		has.comments[key] = j.cur.commentOn(subjectOf(key))
 	}
 	has.options = j.cur.options.Values
 	return has

@@ -63,6 +63,11 @@ func (r *Resource) Schema(_ context.Context, _ resource.SchemaRequest, resp *res
 				Optional: true, Computed: true, ElementType: types.StringType,
 				MarkdownDescription: "Addresses or networks by name, for rules and sets.",
 			},
+			"comments": schema.MapAttribute{
+				Optional: true, Computed: true, ElementType: types.StringType,
+				MarkdownDescription: "Comments, by what they are on: an alias (`office`), an IP set (`+admins`) or a member of one (`+admins/10.0.9.0/24`). " +
+					"One that is not configured is left as it is; one that no longer is, is removed.",
+			},
 			"spoof_protection": schema.MapAttribute{
 				Optional: true, Computed: true, ElementType: membersType,
 				MarkdownDescription: "The addresses that a guest may send from, by network device (`net0`): everything else, and frames with another MAC address than the device's own, is dropped. " +

@@ -36,6 +36,7 @@ func (r *Resource) ValidateConfig(ctx context.Context, req resource.ValidateConf
 	v.options()
 	v.rules()
 	v.names()
+	v.comments(req.Config.Raw.IsFullyKnown())
 }
 
 // validation checks one configuration.

@@ -1,0 +1,125 @@
+package firewall
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+// subject is what a comment is on: an alias, a set, or a member of a set.
+type subject struct{ alias, set, member string }
+
+// subjectOf reads a key of comments: "office", "+admins" or "+admins/10.0.9.0/24".
+func subjectOf(key string) subject {
+	name, isSet := strings.CutPrefix(key, "+")
+	if !isSet {
+		return subject{alias: key}
+	}
+	set, member, _ := strings.Cut(name, "/")
+	return subject{set: set, member: plainNetwork(strings.TrimPrefix(member, "!"))}
+}
+
+// holds reports whether the ruleset has the subject.
+func (r ruleset) holds(s subject) bool {
+	_, alias := r.aliases[s.alias]
+	_, set := r.sets[s.set]
+	_, member := r.sets[s.set][s.member]
+	return alias || member || set && s.member == ""
+}
+
+// commentOn is the comment that PVE has, "" for none.
+func (c current) commentOn(s subject) string {
+	switch {
+	case s.alias != "":
+		return c.aliases[s.alias].Comment
+	case s.member != "":
+		return c.sets[s.set][s.member].Comment
+	}
+	return c.setComments[s.set]
+}
+
+// allComments are those that an import finds.
+func (c current) allComments(ofSets map[string]string) map[string]string {
+	all := map[string]string{}
+	for name, alias := range c.aliases {
+		all[name] = alias.Comment
+	}
+	for name, set := range c.sets {
+		all["+"+name] = ofSets[name]
+		for address, member := range set {
+			all["+"+name+"/"+address] = member.Comment
+		}
+	}
+	maps.DeleteFunc(all, func(_, comment string) bool { return comment == "" })
+	return all
+}
+
+// comments refuses comments on what is not configured. Without known, names may still come.
+func (v *validation) comments(known bool) {
+	if v.model.Comments.IsNull() {
+		return
+	}
+	want, seen := v.model.ruleset(), map[subject]bool{}
+	for _, key := range names(want.comments, nil) {
+		at, on := path.Root("comments").AtMapKey(key), subjectOf(key)
+		switch wrong := checkComment(want.comments[key]); {
+		case wrong != "":
+			v.refuse(at, wrong)
+		case seen[on]:
+			v.refuse(at, "is there in another spelling too")
+		case known && !want.holds(on):
+			v.refuse(at, `names nothing that is configured here: an alias ("office"), a set ("+admins") or a member of one ("+admins/10.0.9.0/24")`)
+		}
+		seen[on] = true
+	}
+}
+
+// readSetComments reads the list of sets, which alone has their comments.
+func (j *job) readSetComments(ctx context.Context) (err error) {
+	if len(j.want.comments)+len(j.was.comments) > 0 {
+		j.cur.setComments, _, err = j.client.Firewall.Sets(ctx, j.scope)
+	}
+	return err
+}
+
+// writeComments writes the comments that differ, and removes those that are no longer
+// configured. They decide nothing about traffic, so they come after all else.
+func (j *job) writeComments(ctx context.Context) error {
+	wanted := map[subject]string{}
+	for key := range j.was.comments {
+		wanted[subjectOf(key)] = ""
+	}
+	for key, comment := range j.want.comments {
+		wanted[subjectOf(key)] = comment
+	}
+	for on, comment := range wanted {
+		if !j.want.holds(on) || j.cur.commentOn(on) == comment {
+			continue
+		}
+		if err := j.writeComment(ctx, on, comment); err != nil {
+			return fmt.Errorf("write the comment %q: %w", comment, err)
+		}
+	}
+	return nil
+}
+
+func (j *job) writeComment(ctx context.Context, on subject, comment string) error {
+	switch {
+	case on.alias != "":
+		return j.editAlias(ctx, on.alias, func(alias *proxmox.FirewallAlias) { alias.Comment = comment })
+	case on.member != "":
+		return j.editMember(ctx, on.set, on.member, func(member *proxmox.FirewallMember) { member.Comment = comment })
+	}
+	_, digest, err := j.client.Firewall.Sets(ctx, j.scope)
+	if err != nil {
+		return err
+	}
+	return j.change(ctx, func(p proxmox.FirewallPermission) error {
+		return j.client.Firewall.CommentSet(ctx, p, j.scope, on.set, comment, digest)
+	})
+}
