@@ -68,6 +68,8 @@ func (m *diskMaker) drive(key string, d drive) error {
 		return m.imported(key, d)
 	case isNew:
 		return m.empty(key, d)
+	case strings.HasPrefix(d.file(), "/dev/"):
+		return m.hostDevice(key, d)
 	}
 	return m.existing(key, d)
 }
@@ -244,6 +246,18 @@ func (m *diskMaker) existing(key string, d drive) error {
 			key, d.file(), d["format"], v.format)
 	}
 	d.setSize(v.size)
+	m.made[key] = d.print()
+	return nil
+}
+
+// spareDisk is the one block device that each node has for its guests.
+const spareDisk, spareDiskSize = "/dev/sdb", 976762584 << 10
+
+func (m *diskMaker) hostDevice(key string, d drive) error {
+	if d.file() != spareDisk {
+		return fail("volume %s does not exist", d.file())
+	}
+	d.setSize(spareDiskSize)
 	m.made[key] = d.print()
 	return nil
 }

@@ -58,3 +58,18 @@ func checkUnused(config *proxmox.GuestConfig, slot, volume string) error {
 	}
 	return fmt.Errorf("%s cannot be attached as %s: it is no unused volume of the VM", volume, slot)
 }
+
+// checkHostDevice refuses what only a volume has for a disk that is a device of the node,
+// and a device for a slot that holds something else. real is empty for a new slot.
+func (d *vmDraft) checkHostDevice(at path.Path, slot string, real codec.Disk, disk map[string]attr.Value) {
+	if device := settings.TextOf(disk["host_device"]); device != "" && real.Volume != "" && device != real.Volume && len(d.Replaces) == 0 {
+		d.Diags.AddAttributeError(at.AtName("host_device"), slot+" is another disk",
+			"It is "+real.Volume+". A device of the node is for a slot that is new: choose another, or remove this disk in an apply of its own.")
+		return
+	}
+	for _, name := range []string{"size_gib", "storage", "format", "import_from", "attach"} {
+		if !settings.IsNull(disk[name]) {
+			d.Diags.AddAttributeError(at.AtName(name), fmt.Sprintf("%s is a device of the node, and takes no %s", slot, name), "Leave "+name+" out.")
+		}
+	}
+}

@@ -22,7 +22,7 @@ func (d *vmDraft) checkSettings() {
 	var fresh []string
 	for slot, disk := range d.Elements("disks") {
 		d.checkDisk(settings.At("disks").AtMapKey(slot), slot, disk)
-		if d.Device(slot) == "" && settings.IsNull(disk["attach"]) {
+		if d.Device(slot) == "" && settings.IsNull(disk["attach"]) && settings.IsNull(disk["host_device"]) {
 			fresh = append(fresh, slot)
 		}
 	}
@@ -51,6 +51,8 @@ func (d *vmDraft) checkDisk(at path.Path, slot string, disk map[string]attr.Valu
 	case !exists:
 		d.checkNewDisk(at, slot, disk)
 		return
+	case !settings.IsNull(disk["host_device"]) || isHostDevice(real.Volume):
+		d.checkHostDevice(at, slot, real, disk)
 	case !d.attached(slot, real, disk):
 		d.Diags.AddAttributeError(at.AtName("attach"), slot+" has a volume already", "It is "+real.Volume+". A volume is attached to a slot that is new.")
 	case settings.IsKnown(disk["import_from"]) && settings.Entries(d.State.Values["disks"])[slot] == nil && !d.Imported:
@@ -83,6 +85,8 @@ func (d *vmDraft) checkGrowth(at path.Path, slot string, want attr.Value, real c
 
 func (d *vmDraft) checkNewDisk(at path.Path, slot string, disk map[string]attr.Value) {
 	switch {
+	case !settings.IsNull(disk["host_device"]):
+		d.checkHostDevice(at, slot, codec.Disk{}, disk)
 	case !settings.IsNull(disk["attach"]) && !settings.IsNull(disk["import_from"]):
 		d.Diags.AddAttributeError(at.AtName("import_from"), "attach and import_from exclude each other", "Give one of them.")
 	case !settings.IsNull(disk["attach"]):

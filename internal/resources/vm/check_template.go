@@ -156,6 +156,10 @@ func (d *vmDraft) checkTemplateDisk(template *proxmox.GuestConfig, slot string, 
 		d.checkNewDisk(here, slot, disk)
 		return
 	}
+	if !settings.IsNull(disk["host_device"]) {
+		d.checkHostDevice(here, slot, real, disk)
+		return
+	}
 	// What a VM is restored from says what is on its disks, whatever they were made from once.
 	if !settings.IsNull(disk["import_from"]) && !guests.IsRestored(d.Plan) {
 		d.Diags.AddAttributeError(here.AtName("import_from"), slot+" comes from the template",

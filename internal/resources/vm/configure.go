@@ -184,6 +184,9 @@ func (a *vmApply) newDisk(config *proxmox.GuestConfig, slot string, planned map[
 	if volume := settings.TextOf(planned["attach"]); volume != "" {
 		return volume, checkUnused(config, slot, volume)
 	}
+	if device := settings.TextOf(planned["host_device"]); device != "" {
+		return device, nil
+	}
 	image, size := settings.TextOf(planned["import_from"]), "0" // PVE wants no other beside an image.
 	if wanted, _ := planned["size_gib"].(types.Float64); image == "" && settings.IsKnown(wanted) {
 		size = strconv.FormatFloat(wanted.ValueFloat64(), 'f', -1, 64)

@@ -52,6 +52,28 @@ func (diskFormat) Put(value, _ string) (string, error) { return value, nil }
 func (diskFormat) Drop(value string) (string, error)   { return value, nil }
 func (diskFormat) Properties() []string                { return []string{"format"} }
 
+// hostDevice is a disk's volume where that is a block device of the node.
+type hostDevice struct{ settings.Prop }
+
+func (p hostDevice) Get(value string) (string, bool) {
+	if device, _ := p.Prop.Get(value); isHostDevice(device) {
+		return device, true
+	}
+	return "", false
+}
+
+func isHostDevice(volume string) bool { return strings.HasPrefix(volume, "/dev/") }
+
+// volumeSize is a disk's size where it can be configured: not that of a device of the node.
+type volumeSize struct{ settings.Prop }
+
+func (p volumeSize) Get(value string) (string, bool) {
+	if isHostDevice(value) { // PVE writes the volume first.
+		return "", false
+	}
+	return p.Prop.Get(value)
+}
+
 // smbiosText is a text of smbios1, where PVE keeps either all texts in base64
 // or none. The machine's uuid is in the same value and stays.
 type smbiosText struct{ settings.Prop }

@@ -201,7 +201,9 @@ func (d *vmDraft) storages() map[string]path.Path {
 // eachVolume visits the configured volumes, with the storage that each names.
 func (d *vmDraft) eachVolume(visit func(slot string, at path.Path, storage attr.Value)) {
 	for slot, disk := range d.Elements("disks") {
-		visit(slot, settings.At("disks").AtMapKey(slot), disk["storage"])
+		if settings.IsNull(disk["host_device"]) {
+			visit(slot, settings.At("disks").AtMapKey(slot), disk["storage"])
+		}
 	}
 	for _, g := range volumeGroups {
 		if config := d.Config.Values[g.Name]; !settings.IsNull(config) {

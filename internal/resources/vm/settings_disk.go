@@ -26,7 +26,7 @@ var disksGroup = &settings.Group{
 		"any other is a new disk, empty or a copy of an image. What is not named here stays as it is.",
 	Settings: []settings.Setting{
 		{
-			Name: "size_gib", Source: settings.Structural, Place: settings.Prop{Name: "size"}, Live: settings.AtOnce,
+			Name: "size_gib", Source: settings.Structural, Place: volumeSize{settings.Prop{Name: "size"}}, Live: settings.AtOnce,
 			Form: settings.Gib{Validators: []validator.Float64{float64validator.AtLeast(1.0 / 1024), settings.WholeMiB{}}},
 			Doc:  "The size in GiB, whole MiB. A disk only grows: a smaller size is refused in the plan.",
 		},
@@ -43,6 +43,12 @@ var disksGroup = &settings.Group{
 			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]*:[^,]+$`), "is the volume id of a disk, such as local-lvm:vm-20007-disk-1")}},
 			Doc: "An unused volume of the VM's, such as `local-lvm:vm-20007-disk-1`, that a new slot gets instead of an empty disk; `devices` shows them as `unused0` and so on. " +
 				"Once it is attached the disk can be grown and moved, and this says nothing any more.",
+		},
+		{
+			Name: "host_device", Source: settings.Structural, Place: hostDevice{settings.Prop{Name: "file", Bare: true}}, Root: isHostDevice, Live: settings.HotplugDisk,
+			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^/dev/[^,=\s]+$`), "is a block device, such as /dev/disk/by-id/ata-…")}},
+			Doc: "A block device of the node that a new slot gets instead of a volume, such as `/dev/disk/by-id/ata-…`. PVE does not check whether anything else uses it. " +
+				"Its data stay when the disk is removed or the VM destroyed. The VM cannot move to another node unless the disk is `shared`.",
 		},
 		{
 			Name: "format", Source: settings.Structural, Place: diskFormat{}, Form: settings.Choice("raw", "qcow2", "vmdk"), Live: settings.AtOnce,

@@ -91,7 +91,7 @@ var machineType = regexp.MustCompile(`^(pc|pc(-i440fx)?-\d+(\.\d+)+(\+pve\d+)?(\
 
 var smbiosGroup = &settings.Group{
 	Name: "smbios", Uses: []settings.Use{hardware},
-	Doc: "What the machine tells about itself. Its uuid is PVE's and stays.",
+	Doc: "What the machine tells about itself. Its uuid is PVE's and stays: it tells the VM from a stranger when its marker is gone.",
 	Settings: []settings.Setting{
 		smbiosSetting("manufacturer", "The manufacturer."),
 		smbiosSetting("product", "The product's name."),

@@ -27,6 +27,7 @@ func oddSamples() spelling.Samples {
 	samples := spelling.Samples{
 		"disks": spelling.Slot{Name: "scsi5", Beside: protocol.Object{"size_gib": 1.0}}, "disks.size_gib": 1.5, "disks.storage": "local-lvm",
 		"disks.attach":                       "local-lvm:vm-20000-disk-7",
+		"disks.host_device":                  "/dev/sdb",
 		"disks.import_from":                  image,
 		"network":                            spelling.Slot{Name: "net1"},
 		"serial":                             spelling.Slot{Name: "serial1"},

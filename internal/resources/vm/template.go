@@ -151,7 +151,11 @@ func (a *vmApply) finishTemplate(ctx context.Context) error {
 		if err != nil {
 			return proxmox.ConfigUpdate{}, err
 		}
-		return a.ConfigUpdate(w, config, codec.Marker{UID: a.Guest.UID, VMID: a.Guest.VMID})
+		update, err := a.ConfigUpdate(w, config, codec.Marker{UID: a.Guest.UID, VMID: a.Guest.VMID})
+		if err == nil {
+			a.writePassword(&update)
+		}
+		return update, err
 	})
 	a.Configured = err == nil
 	return err

@@ -19,7 +19,7 @@ import (
 // templateTable has the settings of a VM that its clones inherit, and what its disks are
 // made from.
 var templateTable = table.Without(func(s *settings.Setting) bool {
-	return s.Source == settings.Secret || s.Source == settings.Local && !slices.Contains([]string{"import_from", "unknown_disks"}, s.Name)
+	return s.Name == "host_device" || s.Source == settings.Local && !slices.Contains([]string{"import_from", "unknown_disks", "password_wo_version"}, s.Name)
 }, "on_boot", startupGroup.Name, migrationGroup.Name)
 
 // templateKind is that of VMs, with fewer settings.

@@ -177,3 +177,20 @@ func (d *device) configOf(t *testing.T) map[string]string {
 	must(t, err)
 	return config
 }
+
+// TestTemplatePassword: a template's password is written when it is made and when its version
+// changes, and goes when it is no longer configured.
+func TestTemplatePassword(t *testing.T) {
+	t.Parallel()
+	d := newTemplate(t, "9.2")
+	digest := ""
+	for _, cloudInit := range []block{{"password_wo": "first", "password_wo_version": 1}, {"password_wo": "second", "password_wo_version": 2}, {}} {
+		d.apply(t, block{"name": "debian", "disks": block{"scsi0": block{"import_from": image}}, "cloud_init": cloudInit})
+		real, err := d.lab.Hand.Config(t.Context(), 9100)
+		must(t, err)
+		if _, has := real["cipassword"]; has != (len(cloudInit) > 0) || real["digest"] == digest {
+			t.Errorf("with version %v it is %v", cloudInit["password_wo_version"], real)
+		}
+		digest = real["digest"]
+	}
+}

@@ -1,0 +1,51 @@
+package vm_test
+
+import "testing"
+
+// TestHostDevice passes a disk of the node through, changes its options, imports it and takes
+// it away. It never takes the place of a volume.
+func TestHostDevice(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	with := func(slot string, disk block) block { return config(block{"disks": block{slot: disk}}) }
+	want := func(disk string) {
+		t.Helper()
+		real, err := d.lab.Hand.Config(t.Context(), 20000)
+		must(t, err)
+		if real["scsi1"] != disk || real["unused0"] != "" {
+			t.Errorf("scsi1 is not %q: %v", disk, real)
+		}
+	}
+	spare := block{"host_device": "/dev/sdb"}
+	d.refused(t, with("scsi1", spare), "Only root@pam can set")
+
+	d.lab.ByRoot(t)
+	d.refused(t, with("scsi0", spare), "scsi0 is another disk")
+	d.refused(t, with("scsi1", block{"host_device": "/dev/sdb", "size_gib": 1.0}), "takes no size_gib")
+	d.apply(t, with("scsi1", spare))
+	d.apply(t, with("scsi1", block{"host_device": "/dev/sdb", "backup": false}))
+	want("/dev/sdb,backup=0,size=976762584K")
+	d.refused(t, with("scsi0", spare), "scsi0 is another disk")
+	d.refused(t, with("scsi1", block{"host_device": "/dev/sdc"}), "scsi1 is another disk")
+	d.refused(t, with("scsi1", block{"storage": "local-lvm"}), "takes no storage")
+
+	imported, diagnostics := d.lab.Import(t, "proxmox_vm", "20000", nil)
+	if len(diagnostics) != 0 {
+		t.Fatal(diagnostics)
+	}
+	imported.State.At(t, "disks", "scsi1").Want(t, block{"host_device": "/dev/sdb", "size_gib": nil, "storage": nil, "format": nil})
+
+	d.apply(t, config(nil))
+	want("")
+}
+
+// TestHostDeviceAlone boots a VM from a disk of the node, without any storage.
+func TestHostDeviceAlone(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "8.4")
+	d.lab.ByRoot(t)
+	d.apply(t, block{"name": "metal", "vmid": 20000, "node": "pve1", "disks": block{"sata0": block{"host_device": "/dev/sdb"}}})
+	if diagnostics := d.Apply(t, nil); len(diagnostics) != 0 {
+		t.Error(diagnostics)
+	}
+}
