@@ -85,3 +85,34 @@ action "proxmox_backup" "web" {
 		t.Errorf("it does not tell of the snapshot:\n%s", output)
 	}
 }
+
+// TestAccMigrate moves a VM that runs to another of its nodes, where the next plan leaves it.
+func TestAccMigrate(t *testing.T) {
+	t.Parallel()
+	target := acctest.NewOn(t, 2)
+	workspace := target.Workspace(t)
+	acctest.NeedActions(t, workspace)
+	acctest.Must(t, workspace.Write(target.Provider()+fmt.Sprintf(`
+resource "proxmox_vm" "web" {
+  name          = "acc-migrate"
+  template      = %d
+  storage       = "shared-nfs"
+  allowed_nodes = ["pve1", "pve2"]
+}
+
+action "proxmox_migrate" "web" {
+  config {
+    vmid = proxmox_vm.web.vmid
+    node = "pve2"
+  }
+}
+`, target.Template)))
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	before := target.One(t, "acc-migrate")
+	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-invoke=action.proxmox_migrate.web")
+	if after := target.One(t, "acc-migrate"); after.Node == before.Node || after.Status != "running" {
+		t.Errorf("it was on %s, and is %s on %s", before.Node, after.Status, after.Node)
+	}
+	acctest.MustRun(t, workspace, "plan", "-detailed-exitcode")
+	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
+}
