@@ -104,6 +104,7 @@ func TestReadsAreRepeated(t *testing.T) {
 		"proxy":                 {"/nodes", []reply{failure(502, "Bad Gateway")}, 2, false},
 		"lock":                  {guests, []reply{failure(500, "can't lock file '/var/lock/x' - got timeout")}, 2, false},
 		"interrupted":           {guests, []reply{failure(500, "failed to read from command socket: Interrupted system call")}, 2, false},
+		"a container stops":     {"/nodes/pve1/lxc", []reply{failure(500, "failed to read from command socket: Connection reset by peer")}, 2, false},
 		"another guest is gone": {guests, slices.Repeat([]reply{gone}, 6), 7, false},
 		"another's image":       {volumes, slices.Repeat([]reply{image}, 6), 7, false},
 		"a broken image":        {volumes, slices.Repeat([]reply{image}, 99), 0, true},

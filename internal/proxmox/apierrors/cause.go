@@ -44,8 +44,9 @@ var (
 	textNoQuorum = regexp.MustCompile(`\bno quorum\b|/etc/pve/\S+ - Permission denied`)
 	textNoWorker = regexp.MustCompile(`got (no|strange) worker upid|starting worker failed`)
 	// A task that ends meanwhile interrupts what its daemon is just reading, such as how
-	// a container is ("failed to read from command socket").
-	textInterrupted = regexp.MustCompile(`: Interrupted system call`)
+	// a container is ("failed to read from command socket"). A container that stops meanwhile,
+	// whoever's it is, hangs up on the daemon, and fails the list of all.
+	textInterrupted = regexp.MustCompile(`: Interrupted system call|command socket: (Connection reset by peer|Broken pipe)|short read on command socket`)
 	textRunning     = regexp.MustCompile(`\b(VM|CT) \d+ is running\b|\balready running\b|container is running` +
 		`|the source CT is running`)
 	textStillRunning = regexp.MustCompile(`VM quit/powerdown failed - got timeout`)

@@ -82,6 +82,8 @@ var unrecorded = []string{
 	`got (no|strange) worker upid`,
 	`starting worker failed`,
 	`: Interrupted system call`,
+	`command socket: (Connection reset by peer|Broken pipe)`,
+	`short read on command socket`,
 	`the source CT is running`,
 	`(?i)VM \d+ (qmp|qga) command 'guest-[^']*' failed - `,
 	`(?i)unable to connect to VM \d+ qga socket`,
