@@ -107,6 +107,8 @@ func findSeed(ctx context.Context, f *guests.Refresh, state settings.Document, v
 		drives := settings.Entries(state.Values[cdromGroup.Name])
 		delete(drives, slot)
 		state.Values[cdromGroup.Name] = cdromGroup.Mapping(drives)
+		// What the template brought has no drive any more, and cannot be configured beside a seed.
+		state.Values[cloudInitGroup.Name] = types.ObjectNull(cloudInitGroup.ObjectType().AttrTypes)
 		return
 	}
 }

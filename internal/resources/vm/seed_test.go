@@ -394,3 +394,15 @@ func TestSeedLimit(t *testing.T) {
 	both["meta_data"] = protocol.Unknown
 	d.refused(t, seeded(both, nil), "33554452 bytes together")
 }
+
+// TestImportedSeedHidesCloudInit: a configuration that is generated from an import cannot have both.
+func TestImportedSeedHidesCloudInit(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	d.apply(t, seeded(nil, nil))
+	must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"ipconfig0": "ip=dhcp"}))
+	imported, diagnostics := d.lab.Import(t, "proxmox_vm", "20000", nil)
+	if len(diagnostics) != 0 || imported.State["seed"] == nil || imported.State["cloud_init"] != nil {
+		t.Errorf("it is imported as %v: %s", imported.State, diagnostics)
+	}
+}
