@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -45,29 +46,39 @@ func (target *Target) StopAt(t *testing.T, workspace *cli.Workspace, at proxy.Fa
 // goes on when the provider is killed.
 func (target *Target) Settle(t *testing.T) {
 	t.Helper()
-	for end := time.Now().Add(2 * time.Minute); !target.idle(t); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(end) {
+	for begun := time.Now(); !target.idle(t, time.Since(begun) > 5*time.Second); time.Sleep(50 * time.Millisecond) {
+		if time.Since(begun) > 2*time.Minute {
 			t.Fatal("PVE's tasks do not end")
 		}
 	}
 }
 
-func (target *Target) idle(t *testing.T) bool {
+// idle reports whether nothing is at work. With late, a stub that has no task by now gets none.
+func (target *Target) idle(t *testing.T, late bool) bool {
 	t.Helper()
 	ctx := context.Background()
 	guests, err := target.Hand.LiveGuests(ctx)
 	must(t, err)
+	stubs := false
 	for _, guest := range guests {
-		if target.Mine(guest.VMID) && guest.Lock != "" { // A clone's task has the template's id.
+		if !target.Mine(guest.VMID) || guest.Lock == "" {
+			continue
+		}
+		if !late || !guest.IsStub() {
 			return false
 		}
+		stubs = true
 	}
 	for _, node := range target.Nodes(t) {
 		var tasks []struct {
-			ID string `json:"id"`
+			ID   string `json:"id"`
+			Type string `json:"type"`
 		}
 		must(t, target.Hand.Call(ctx, http.MethodGet, "/nodes/"+node+"/tasks", byhand.Params{"source": "active"}, &tasks))
 		for _, task := range tasks {
+			if stubs && strings.HasSuffix(task.Type, "clone") { // It has the template's id.
+				return false
+			}
 			var vmid int // A moved volume's task is 20000-mp0>20001-mp0.
 			if _, err := fmt.Sscanf(task.ID, "%d", &vmid); err == nil && target.Mine(vmid) {
 				return false

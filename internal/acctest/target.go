@@ -184,7 +184,7 @@ func (target *Target) sweep(t *testing.T) {
 
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
 	defer cancel()
-	guests, err := target.Hand.Guests(ctx)
+	guests, err := target.Hand.LiveGuests(ctx)
 	if err != nil {
 		t.Errorf("sweeping: %v", err)
 		return
@@ -193,7 +193,10 @@ func (target *Target) sweep(t *testing.T) {
 		if guest.VMID < target.First || guest.VMID > target.Last {
 			continue
 		}
-		if err := target.Hand.Destroy(ctx, guest.VMID); err != nil {
+		switch err := target.Hand.Destroy(ctx, guest.VMID); {
+		case err != nil && guest.IsStub():
+			t.Logf("PVE has left the empty entry %d: unlock and destroy it on %s", guest.VMID, guest.Node)
+		case err != nil:
 			t.Errorf("sweeping guest %d: %v", guest.VMID, err)
 		}
 	}

@@ -115,7 +115,7 @@ func (s *storm) round() {
 func (s *storm) ours() []byhand.Guest {
 	guests, err := s.target.Hand.LiveVMs(context.Background())
 	acctest.Must(s.t, err)
-	return slices.DeleteFunc(guests, func(g byhand.Guest) bool { return !s.target.Mine(g.VMID) || s.strangers[g.VMID] != nil })
+	return slices.DeleteFunc(guests, func(g byhand.Guest) bool { return !s.target.Mine(g.VMID) || s.strangers[g.VMID] != nil || g.IsStub() })
 }
 
 // takeIn does what the messages of a killed run tell: VMs that are in no state are

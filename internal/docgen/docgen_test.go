@@ -6,11 +6,13 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 	tfjson "github.com/hashicorp/terraform-json"
 
 	"terraform-provider-proxmox/internal/acctest"
@@ -151,8 +153,11 @@ func TestAccSchemaIsTheCLIs(t *testing.T) {
 	acctest.Must(t, json.Unmarshal(document, &ours))
 	for _, theirs := range printed.Schemas {
 		for part, want := range theirs {
-			if diff := cmp.Diff(want, ours[part]); diff != "" {
-				t.Errorf("%s is not what the CLI prints (-CLI +ours):\n%.2000s", part, diff)
+			// Terraform 1.15 prints why something is deprecated, which terraform-json does not know.
+			reasons := cmpopts.IgnoreMapEntries(func(key string, _ any) bool { return key == "deprecation_message" })
+			if diff := cmp.Diff(want, ours[part], reasons); diff != "" {
+				differing := regexp.MustCompile(`(?m)^[-+].*`).FindAllString(diff, 20)
+				t.Errorf("%s is not what the CLI prints (-CLI +ours):\n%.2000s", part, strings.Join(differing, "\n"))
 			}
 		}
 		for _, part := range []string{"provider", "resource_schemas", "data_source_schemas"} {

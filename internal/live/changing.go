@@ -65,7 +65,7 @@ func (l *lifecycle) demandFree(ctx context.Context) (string, error) {
 		return "", err
 	}
 	if len(held) > 0 {
-		return "", fmt.Errorf("guest %d %q is in PROXMOX_VMID_RANGE: name a range without guests", held[0].VMID, held[0].Name)
+		return "", fmt.Errorf("guest %d on %s is in PROXMOX_VMID_RANGE: name a range without guests", held[0].VMID, held[0].Node)
 	}
 	l.reserved, err = l.n.reserved(ctx)
 	return "", err

@@ -113,7 +113,7 @@ func TestAccLive_occupied(t *testing.T) {
 	}
 	var out bytes.Buffer
 	err := try(t.Context(), n, target.Workspace(t), &out, true)
-	if !errors.Is(err, errFailed) || !strings.Contains(out.String(), fmt.Sprintf("guest %d %q is in PROXMOX_VMID_RANGE", vmid, "theirs")) {
+	if !errors.Is(err, errFailed) || !strings.Contains(out.String(), fmt.Sprintf("guest %d on %s is in PROXMOX_VMID_RANGE", vmid, n.name)) {
 		t.Errorf("got %v\n%s", err, &out)
 	}
 	if node, err := target.Hand.Node(t.Context(), vmid); err != nil || node == "" {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
 	"strconv"
 	"strings"
 )
@@ -20,6 +21,13 @@ type Guest struct {
 	Pool     string `json:"pool"`
 	// Status is "unknown" until pvestatd has told of the guest.
 	Status string `json:"status"`
+}
+
+// IsStub reports whether a guest of a node's list is the empty, locked entry that PVE writes
+// before it starts the task that makes it. A busy node fails to start one task in some
+// hundreds ("got no worker upid"). The entry then stays, and no token can remove it.
+func (g Guest) IsStub() bool {
+	return g.Lock != "" && (g.Name == fmt.Sprint("VM ", g.VMID) || g.Name == fmt.Sprint("CT", g.VMID))
 }
 
 // Guests lists the guests that the token sees.
@@ -239,12 +247,14 @@ func (h *Hand) list(ctx context.Context, node, kind string) ([]Guest, error) {
 	return guests, err
 }
 
+var overAnother = regexp.MustCompile(`does not exist|Could not open|command socket`)
+
 // List reads a list of guests or of what storages hold. It asks again where a guest, of
-// anybody, was destroyed while PVE made the list: that fails then as a whole.
+// anybody, was destroyed or stopped while PVE made the list: that fails then as a whole.
 func (h *Hand) List(ctx context.Context, path string, params Params, out any) error {
 	for tries := 20; ; tries-- {
 		err := h.Call(ctx, http.MethodGet, path, params, out)
-		if err == nil || tries == 0 || !strings.Contains(err.Error(), "does not exist") && !strings.Contains(err.Error(), "Could not open") {
+		if err == nil || tries == 0 || !overAnother.MatchString(err.Error()) {
 			return err
 		}
 	}
