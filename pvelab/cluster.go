@@ -16,9 +16,9 @@ type clusterState struct {
 	options map[string]string
 	// status is what was last broadcast; statdHangs keeps it as it is. statdAt is
 	// pvestatd's last round.
-	status     map[string]broadcast
-	statdHangs bool
-	statdAt    time.Time
+	status                   map[string]broadcast
+	statdHangs, statdDelayed bool
+	statdAt                  time.Time
 }
 
 func (l *Lab) initCluster() {

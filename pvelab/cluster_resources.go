@@ -33,8 +33,21 @@ func (l *Lab) statd(ctx context.Context) {
 	}
 }
 
+// DelayStatd has pvestatd tell the cluster how things are, and holds its next round back until
+// it is called with false. Meanwhile /cluster/resources shows a new guest without a name, or as
+// the guest that had its id before. A real node does so for ten seconds.
+func (f *Faults) DelayStatd(delayed bool) {
+	f.lab.locked(func() {
+		f.lab.broadcastAll()
+		f.lab.statdDelayed = delayed
+	})
+}
+
 // statdRound broadcasts unless pvestatd hangs, and then what was told grows old.
 func (l *Lab) statdRound() {
+	if l.statdDelayed {
+		return
+	}
 	l.statdAt = l.clock.Now()
 	if l.statdHangs {
 		return

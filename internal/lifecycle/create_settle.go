@@ -10,7 +10,6 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
 // settle waits for what is being cloned in the range by other processes and has
@@ -119,36 +118,30 @@ func (s *settling) candidates(ctx context.Context) (map[int]string, error) {
 		if guest.Type != string(s.kind) || s.c.IDs.IsOurs(guest.VMID) || !s.c.VMIDRange().Contains(guest.VMID) {
 			continue
 		}
-		other, err := s.isOther(ctx, guest)
+		may, err := mayBeNamed(ctx, s.c, guest, s.name)
 		if err != nil {
 			return nil, err
 		}
-		if !other {
+		if may {
 			nodes[guest.VMID] = guest.Node
 		}
 	}
 	return nodes, nil
 }
 
-// isOther reports whether a guest has a name other than the order's, or is a template.
-// The cluster's list shows a new guest under the name of the one that had its id before,
-// for up to ten seconds: what it calls another is looked up in the node's own list. Of a
-// node that does not answer nothing better is known.
-func (s *settling) isOther(ctx context.Context, guest proxmox.Resource) (bool, error) {
-	if s.mayBe(guest.Template) && (unnamed(guest) || guest.Name == s.name) {
-		return false, nil
+// mayBeNamed reports whether a listed guest has a name, or none yet. What the cluster's list
+// calls otherwise is looked up in the node's, see [proxmox.View.Current]. Templates count
+// only for a client that makes them.
+func mayBeNamed(ctx context.Context, c *proxmox.Client, guest proxmox.Resource, name string) (bool, error) {
+	fits := func(guest proxmox.Resource) bool {
+		return (!bool(guest.Template) || c.OfTemplates()) && (unnamed(guest) || guest.Name == name)
 	}
-	live, err := s.c.View.LiveGuests(ctx, guest.Node, s.kind)
-	if apierrors.IsUnavailable(err) {
+	if fits(guest) {
 		return true, nil
 	}
-	now, listed := live[guest.VMID]
-	return listed && (!s.mayBe(now.Template) || now.Name != s.name && now.Name != placeholder(s.kind, guest.VMID)), err
+	guest, err := c.View.Current(ctx, guest)
+	return fits(guest), err
 }
-
-// mayBe reports whether a template, or what is none, may be the guest of the order. One that
-// is to be a template is none while it is made.
-func (s *settling) mayBe(template codec.Bool) bool { return !bool(template) || s.c.OfTemplates() }
 
 // placeholder is what a node's list calls a guest without a name.
 func placeholder(kind proxmox.Kind, vmid int) string {

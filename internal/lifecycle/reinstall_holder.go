@@ -122,6 +122,13 @@ func Holders(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]Hol
 		if !mayHold(c, r, guest) {
 			continue
 		}
+		named, err := mayBeNamed(ctx, c, r, holderName(guest))
+		if err != nil {
+			return nil, fmt.Errorf("look for volumes of %s on node %s: %w", guest, r.Node, err)
+		}
+		if !named {
+			continue
+		}
 		config, err := c.Containers.Pending(ctx, r.Node, r.VMID)
 		if apierrors.IsNotFound(err) {
 			config, err = c.ConfigElsewhere(ctx, r)
@@ -152,13 +159,18 @@ func HeldFor(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (bool,
 	if err != nil {
 		return false, err
 	}
-	return slices.ContainsFunc(resources, func(r proxmox.Resource) bool { return mayHold(c, r, guest) }), nil
+	// A holder is made beside its guest, and the refresh has read that node's list.
+	beside, err := c.View.LiveGuests(ctx, guest.Node, proxmox.KindContainer)
+	name := holderName(guest)
+	return slices.ContainsFunc(resources, func(r proxmox.Resource) bool {
+		return mayHold(c, r, guest) && (unnamed(r) || r.Name == name || beside[r.VMID].Name == name)
+	}), err
 }
 
 // mayHold reports whether a listed guest may be a container that holds volumes of
-// another one.
+// another one, whatever its name.
 func mayHold(c *proxmox.Client, r proxmox.Resource, guest proxmox.Guest) bool {
-	return r.Type == string(proxmox.KindContainer) && c.VMIDRange().Contains(r.VMID) && r.VMID != guest.VMID && (unnamed(r) || r.Name == holderName(guest))
+	return r.Type == string(proxmox.KindContainer) && c.VMIDRange().Contains(r.VMID) && r.VMID != guest.VMID
 }
 
 // findHolder takes the holder of an earlier run over.

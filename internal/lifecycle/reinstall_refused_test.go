@@ -421,3 +421,26 @@ func TestReinstallOfAHalfMade(t *testing.T) {
 		t.Errorf("a bind mount: %v", err)
 	}
 }
+
+// TestHolderUnderAFormerName: the cluster lists a holder as the container that had its id before.
+func TestHolderUnderAFormerName(t *testing.T) {
+	t.Parallel()
+
+	lab := startLab(t, "9.2")
+	c := labClient(t, lab)
+	guest := database(t, c)
+	former := holderByHand(t, c, proxmox.Guest{VMID: 100}, nil)
+	lab.Faults().DelayStatd(true)
+	destroyed(t, c, former)
+	holder := holderByHand(t, labClient(t, lab), guest, map[string]string{"mp0": "local-lvm:1,mp=/a"})
+	c = labClient(t, lab)
+	if listed, _, err := c.View.Guest(t.Context(), holder.VMID); err != nil || listed.Name != "keeps-100" {
+		t.Fatalf("it is listed as %+v, %v", listed, err)
+	}
+	if held, err := HeldFor(t.Context(), c, guest); err != nil || !held {
+		t.Errorf("a refresh overlooks it: %v", err)
+	}
+	if found, err := Holders(t.Context(), c, guest); err != nil || len(found) != 1 {
+		t.Errorf("found %v, %v", found, err)
+	}
+}

@@ -104,7 +104,7 @@ func (c *Client) FindByUID(ctx context.Context, kind Kind, uid string) ([]Guest,
 		return nil, err
 	}
 	resources = slices.DeleteFunc(resources, func(r Resource) bool {
-		return r.Type != string(kind) || bool(r.Template) && !c.ofTemplates || !c.options.VMIDRange.Contains(r.VMID)
+		return r.Type != string(kind) || !c.options.VMIDRange.Contains(r.VMID)
 	})
 	search := &search{c: c, kind: kind, uid: uid}
 	readEach(resources, func(r Resource) { search.read(ctx, r) })
@@ -134,7 +134,7 @@ func (s *search) read(ctx context.Context, r Resource) {
 		}
 		return
 	}
-	if marker, ok := config.Marker(); ok && marker.UID == s.uid {
+	if marker, ok := config.Marker(); ok && marker.UID == s.uid && (!config.Template() || s.c.ofTemplates) {
 		s.found = append(s.found, Guest{
 			Kind: s.kind, VMID: r.VMID, Node: r.Node, UID: s.uid,
 			SMBIOSUUID: config.SMBIOSUUID(), CTime: config.CTime(), MACs: config.MACs(),

@@ -170,7 +170,6 @@ func TestFindByUID(t *testing.T) {
 	guests := pvetest.On(pvetest.ListGuests).Data([]any{
 		pvetest.VMResource(10000, "pve1", "web"), pvetest.VMResource(500, "pve1", "outside"),
 		map[string]any{"type": "lxc", "vmid": 10002, "node": "pve1"},
-		map[string]any{"type": "qemu", "vmid": 10003, "node": "pve1", "template": 1},
 	})
 	c := script(t, guests, pvetest.OursHere)
 	found, err := c.FindByUID(t.Context(), KindVM, pvetest.UIDA)
@@ -180,6 +179,11 @@ func TestFindByUID(t *testing.T) {
 	found, err = script(t, guests, pvetest.OursHere).FindByUID(t.Context(), KindVM, pvetest.UIDB)
 	if err != nil || len(found) != 0 {
 		t.Errorf("another uid: %+v, %v", found, err)
+	}
+	template := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}, "template", "1"))
+	found, err = script(t, guests, template).FindByUID(t.Context(), KindVM, pvetest.UIDA)
+	if err != nil || len(found) != 0 {
+		t.Errorf("a template: %+v, %v", found, err)
 	}
 	found, err = script(t, guests, pvetest.On(pvetest.ReadGuest).Fail(595, "No route to host")).FindByUID(t.Context(), KindVM, pvetest.UIDA)
 	if err == nil || !strings.Contains(err.Error(), "VM 10000") || len(found) != 0 {

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
@@ -139,6 +140,19 @@ func (v *View) LiveGuests(ctx context.Context, node string, kind Kind) (map[int]
 		}
 		return byID, nil
 	})
+}
+
+// Current corrects the name and the template flag of a guest in the cluster's list by its
+// node's list. The cluster's are what pvestatd last told of the id: for ten seconds, and
+// longer on a busy node, a new guest has none, or those of the guest that had its id before.
+// A guest that its node does not list has no name. One whose node does not answer stays as it is.
+func (v *View) Current(ctx context.Context, guest Resource) (Resource, error) {
+	live, err := v.LiveGuests(ctx, guest.Node, Kind(guest.Type))
+	if apierrors.IsUnavailable(err) && ctx.Err() == nil {
+		return guest, nil
+	}
+	guest.Name, guest.Template = live[guest.VMID].Name, live[guest.VMID].Template
+	return guest, err
 }
 
 // Nodes lists the nodes.

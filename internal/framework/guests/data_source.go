@@ -133,12 +133,10 @@ func (d *DataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 	state.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 }
 
-// nameOf is a guest's name. The cluster's list has none of a new guest for some seconds,
-// or that of the one which had its id before; a node that answers knows better.
-func (d *DataSource) nameOf(ctx context.Context, client *proxmox.Client, guest proxmox.Resource) string {
-	live, err := client.View.LiveGuests(ctx, guest.Node, d.kind.Kind)
-	if status, listed := live[guest.VMID]; err == nil && listed {
-		return status.Name
+// nameOf is a guest's name as its node has it, or else as the cluster lists it.
+func nameOf(ctx context.Context, client *proxmox.Client, guest proxmox.Resource) string {
+	if current, err := client.View.Current(ctx, guest); err == nil && current.Name != "" {
+		return current.Name
 	}
 	return guest.Name
 }
@@ -161,7 +159,7 @@ func (d *DataSource) find(ctx context.Context, client *proxmox.Client, asked set
 		return proxmox.Resource{}, err
 	}
 	found := slices.DeleteFunc(slices.Clone(all), func(each proxmox.Resource) bool {
-		return each.Type != string(d.kind.Kind) || vmid != 0 && each.VMID != vmid || vmid == 0 && d.nameOf(ctx, client, each) != name
+		return each.Type != string(d.kind.Kind) || vmid != 0 && each.VMID != vmid || vmid == 0 && nameOf(ctx, client, each) != name
 	})
 	switch {
 	case len(found) == 1:

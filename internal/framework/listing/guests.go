@@ -108,12 +108,19 @@ func Looks(ctx context.Context, client *proxmox.Client, bounds proxmox.VMIDRange
 		return nil, err
 	}
 	guests = slices.DeleteFunc(slices.Clone(guests), func(r proxmox.Resource) bool {
-		return !slices.Contains(kinds, proxmox.Kind(r.Type)) || bool(r.Template) && !client.OfTemplates() || !bounds.Contains(r.VMID) || !filter.wants(r)
+		return !slices.Contains(kinds, proxmox.Kind(r.Type)) || !bounds.Contains(r.VMID) || !filter.wants(r)
 	})
 	slices.SortFunc(guests, func(a, b proxmox.Resource) int { return a.VMID - b.VMID })
-	looks := make([]Look, len(guests))
-	for i, r := range guests {
-		looks[i] = func(ctx context.Context) (Guest, bool, error) { return look(ctx, client, r) }
+	var looks []Look
+	for _, r := range guests {
+		if !filter.Name.IsNull() {
+			if r, err = client.View.Current(ctx, r); err != nil {
+				return nil, err
+			}
+		}
+		if filter.hasName(r.Name) {
+			looks = append(looks, func(ctx context.Context) (Guest, bool, error) { return look(ctx, client, r) })
+		}
 	}
 	return looks, nil
 }
@@ -149,7 +156,7 @@ func look(ctx context.Context, client *proxmox.Client, r proxmox.Resource) (Gues
 	marker, ours := config.Marker()
 	_, holds := lifecycle.HoldsFor(config)
 	guest.Marker = marker
-	return guest, ours && !holds, nil
+	return guest, ours && !holds && (!config.Template() || client.OfTemplates()), nil
 }
 
 // Unread says that a guest of a node could not be read: it may carry any marker.
@@ -187,7 +194,7 @@ func UIDs(ctx context.Context, client *proxmox.Client, bounds proxmox.VMIDRange,
 }
 
 func (f Filter) wants(r proxmox.Resource) bool {
-	return f.hasName(r.Name) && (f.Node.IsNull() || f.Node.ValueString() == r.Node) && (f.Pool.IsNull() || f.Pool.ValueString() == r.Pool) && f.hasTags(r.Tags)
+	return (f.Node.IsNull() || f.Node.ValueString() == r.Node) && (f.Pool.IsNull() || f.Pool.ValueString() == r.Pool) && f.hasTags(r.Tags)
 }
 
 func (f Filter) hasName(name string) bool {

@@ -137,7 +137,13 @@ func (a *assessment) judgeTemplate(ctx context.Context, vmid int, guests []proxm
 			return unknown, fmt.Sprintf("the token may not see it: VM.Audit on /vms/%d would tell", vmid)
 		}
 	}
-	switch guest := guests[i]; {
+	guest, err := guests[i], error(nil)
+	if !guest.Template {
+		guest, err = a.client.View.Current(ctx, guest)
+	}
+	switch {
+	case err != nil:
+		return unknown, err.Error()
 	case guest.Type != string(proxmox.KindVM):
 		return unmet, fmt.Sprintf("%q is a container", guest.Name)
 	case !bool(guest.Template):

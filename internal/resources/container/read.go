@@ -57,7 +57,9 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 // isHeld reports whether another container seems to hold volumes of this one, so that
 // its reinstallation is to be finished.
 func isHeld(ctx context.Context, f *guests.Refresh) bool {
-	named, err := lifecycle.HeldFor(ctx, f.Client, f.Guest)
+	guest := f.Guest
+	guest.Node = f.Look.Node
+	named, err := lifecycle.HeldFor(ctx, f.Client, guest)
 	if err != nil || !named {
 		return false
 	}

@@ -1,0 +1,35 @@
+package provider
+
+import (
+	"net/http"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+)
+
+// TestListedAsAFormerGuest: the cluster lists a new VM as the template that had its id before,
+// and a new template not as one. Both are found as what they are.
+func TestListedAsAFormerGuest(t *testing.T) {
+	t.Parallel()
+	lab := protocol.NewLab(t, New("test")(), "full", protocol.Object{"vmid_range": protocol.Object{"first": 20000, "last": 20099}})
+	ctx := t.Context()
+	const uid = "5f0c1f3e-6a7b-4c8d-9e0f-000000000001"
+	protocol.Must(t, lab.Hand.CreateVM(ctx, "pve1", 20000, byhand.Params{"name": "golden", "template": 1}))
+	lab.Faults().DelayStatd(true)
+	protocol.Must(t, lab.Hand.Task(ctx, http.MethodDelete, "/nodes/pve1/qemu/20000", nil))
+	protocol.Must(t, lab.Hand.CreateVM(ctx, "pve1", 20000, byhand.Params{"name": "web", "description": "terraform-proxmox-uid=" + uid + "/20000"}))
+	protocol.Must(t, lab.Hand.CreateVM(ctx, "pve1", 20001, byhand.Params{"name": "golden", "template": 1, "description": "terraform-proxmox-uid=" + uid + "/20001"}))
+
+	for _, filter := range []protocol.Object{{}, {"name": "w*"}} {
+		if found, diagnostics := lab.List(t, "proxmox_vm", filter, 10, false); len(found) != 1 || found[0].Identity["vmid"] != 20000.0 {
+			t.Errorf("%v lists %v: %s", filter, found, diagnostics)
+		}
+	}
+	if vm, diagnostics := lab.ReadDataSource(t, "proxmox_vm", protocol.Object{"uid": uid}); vm["vmid"] != 20000.0 {
+		t.Errorf("the uid is that of %v: %s", vm["vmid"], diagnostics)
+	}
+	if template, diagnostics := lab.ReadDataSource(t, "proxmox_template", protocol.Object{"name": "golden"}); template["vmid"] != 20001.0 {
+		t.Errorf("the template is %v: %s", template["vmid"], diagnostics)
+	}
+}
