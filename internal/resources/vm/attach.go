@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/framework/guests"
 	"terraform-provider-proxmox/internal/framework/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -72,4 +73,22 @@ func (d *vmDraft) checkHostDevice(at path.Path, slot string, real codec.Disk, di
 			d.Diags.AddAttributeError(at.AtName(name), fmt.Sprintf("%s is a device of the node, and takes no %s", slot, name), "Leave "+name+" out.")
 		}
 	}
+}
+
+// checkHostDeviceOptions refuses other options for a device of the node to all but root@pam:
+// its path is written along.
+func (d *vmDraft) checkHostDeviceOptions(c *guests.Checker) {
+	if c.Client.IsRoot() {
+		return
+	}
+	d.EachChange(func(s *settings.Setting, at path.Path, _, _ attr.Value) {
+		steps := at.Steps()
+		if s.Source != settings.Configured || !steps[0].Equal(path.PathStepAttributeName(disksGroup.Name)) {
+			return
+		}
+		if slot := string(steps[1].(path.PathStepElementKeyString)); isHostDevice(d.Device(slot)) {
+			d.Diags.AddAttributeError(at, fmt.Sprintf("Only root@pam can set %s", at),
+				slot+" is a device of the node. Sign in as root@pam with its password, or change it on the node.")
+		}
+	})
 }

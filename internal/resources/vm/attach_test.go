@@ -1,6 +1,10 @@
 package vm_test
 
-import "testing"
+import (
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+)
 
 // TestHostDevice passes a disk of the node through, changes its options, imports it and takes
 // it away. It never takes the place of a volume.
@@ -48,4 +52,16 @@ func TestHostDeviceAlone(t *testing.T) {
 	if diagnostics := d.Apply(t, nil); len(diagnostics) != 0 {
 		t.Error(diagnostics)
 	}
+}
+
+// TestHostDeviceOfRoot: a token keeps what root has passed through, and cannot change it.
+func TestHostDeviceOfRoot(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	d.apply(t, config(nil))
+	root, err := byhand.Login(t.Context(), d.lab.URL(), "root@pam", d.lab.RootPassword(), d.lab.CAPEM())
+	must(t, err)
+	must(t, root.Configure(t.Context(), 20000, byhand.Params{"scsi1": "/dev/sdb"}))
+	d.apply(t, config(block{"disks": block{"scsi1": block{"host_device": "/dev/sdb"}}}))
+	d.refused(t, config(block{"disks": block{"scsi1": block{"backup": false}}}), "scsi1 is a device of the node")
 }

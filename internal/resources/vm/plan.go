@@ -112,6 +112,7 @@ func (d *vmDraft) checkStanding(ctx context.Context, c *guests.Checker) bool {
 	}
 	c.CheckMembership(ctx)
 	d.checkDiskRemovals(ctx, c)
+	d.checkHostDeviceOptions(c)
 	d.checkCompany(d.State.Object())
 	return true
 }
