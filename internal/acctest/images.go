@@ -25,6 +25,28 @@ func (target *Target) SeedStorage(t *testing.T) string {
 	return storage
 }
 
+// LocalStorage is a storage that each node has for itself, and that takes ISO images or does
+// not. In a real cluster the tests' own storages are shared, and may take anything.
+func (target *Target) LocalStorage(t *testing.T, iso bool) string {
+	t.Helper()
+	var storages []struct {
+		Storage, Content string
+		Shared           int
+	}
+	must(t, target.Hand.List(t.Context(), "/nodes/"+target.Node+"/storage", byhand.Params{"enabled": 1}, &storages))
+	var found []string
+	for _, each := range storages {
+		if each.Shared == 0 && strings.Contains(each.Content, "iso") == iso {
+			found = append(found, each.Storage)
+		}
+	}
+	if len(found) == 0 {
+		t.Skipf("needs a storage that is not shared (with ISO images: %t)", iso)
+	}
+
+	return slices.Min(found)
+}
+
 // Images lists the images of a storage as the target's node sees them, sorted
 // by volume id.
 func (target *Target) Images(t *testing.T, storage string) []byhand.Image {

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -224,10 +225,10 @@ func TestAccVM_cdromMoved(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)
 	target := acctest.NewOn(t, 2)
-	other := target.Nodes(t)[1]
+	other, storage := target.Nodes(t)[1], target.LocalStorage(t, true)
 	workspace := target.Workspace(t)
 	ctx := context.Background()
-	configuration := target.Provider() + fmt.Sprintf("resource \"proxmox_seed_iso\" \"s\" {\n storage = \"seeds\"\n user_data = %q\n}\n", seedUser) +
+	configuration := target.Provider() + fmt.Sprintf("resource \"proxmox_seed_iso\" \"s\" {\n storage = %q\n user_data = %q\n}\n", storage, seedUser) +
 		vmBlock("test", target, "acc-cdrom-moved", "cdrom = { ide2 = { volume_id = proxmox_seed_iso.s.volume_id } }\npower = \"stopped\"\nstorage = \"shared-nfs\"")
 	acctest.Must(t, workspace.Write(configuration))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
@@ -248,7 +249,7 @@ func TestAccVM_cdromMoved(t *testing.T) {
 		t.Errorf("the plan says %v:\n%s", err, output)
 	}
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
-	wantSeeds(t, target, "seeds", anySeed)
+	wantSeeds(t, target, storage, text(seed, "uid"))
 }
 
 // TestAccVM_seedMoved makes the seed anew where the VM is.
@@ -256,10 +257,10 @@ func TestAccVM_seedMoved(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	target := acctest.NewOn(t, 2)
-	other := target.Nodes(t)[1]
+	other, storage := target.Nodes(t)[1], target.LocalStorage(t, true)
 	workspace := target.Workspace(t)
 	ctx := context.Background()
-	lines := []string{seedLine("seeds", seedUser), `power = "stopped"`, `storage = "shared-nfs"`}
+	lines := []string{seedLine(storage, seedUser), `power = "stopped"`, `storage = "shared-nfs"`}
 	vm := again(t, target, workspace, "acc-seed-moved", lines...)
 	target.ConfigureByHand(t, "acc-seed-moved", byhand.Params{seedValue(vm, "slot"): "none,media=cdrom"})
 	acctest.Must(t, target.Hand.Task(ctx, http.MethodPost, fmt.Sprintf("/nodes/%s/qemu/%d/migrate", target.Node, vmidOf(vm)), byhand.Params{"target": other}))
@@ -268,11 +269,14 @@ func TestAccVM_seedMoved(t *testing.T) {
 		t.Errorf("the plan says %v:\n%s", err, output)
 	}
 	again(t, target, workspace, "acc-seed-moved", lines...)
-	if images := target.ImagesOn(t, other, "seeds"); len(images) != 1 {
+	there := func() []byhand.Image {
+		return slices.DeleteFunc(target.ImagesOn(t, other, storage), func(image byhand.Image) bool { return !strings.Contains(image.VolID, text(vm, "uid")) })
+	}
+	if images := there(); len(images) != 1 {
 		t.Errorf("%s has %v", other, images)
 	}
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
-	if images := target.ImagesOn(t, other, "seeds"); len(images) != 0 {
+	if images := there(); len(images) != 0 {
 		t.Errorf("%s still has %v", other, images)
 	}
 }
@@ -283,7 +287,7 @@ func TestAccVM_seedRefused(t *testing.T) {
 	workspace := target.Workspace(t)
 	for name, test := range map[string]struct{ lines, says string }{
 		"bad YAML":                  {seedLine("seeds", "#cloud-config\na: [b\n"), "not YAML"},
-		"a storage of disks":        {seedLine("local-lvm", seedUser), "holds no ISO images"},
+		"a storage of disks":        {seedLine(target.LocalStorage(t, false), seedUser), "holds no ISO images"},
 		"beside cloud_init":         {seedLine("seeds", seedUser) + "\ncloud_init = { user = \"ops\" }", "cloud_init"},
 		"in a disk's slot":          {seedLine("seeds", seedUser, `slot = "scsi0"`), "scsi0 is a disk"},
 		"twice in a slot":           {seedLine("seeds", seedUser, `slot = "ide0"`) + "\ncdrom = { ide0 = { volume_id = \"none\" } }", "both"},
