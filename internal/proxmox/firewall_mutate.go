@@ -202,6 +202,9 @@ func (s *FirewallService) AddMember(ctx context.Context, p FirewallPermission, s
 	if member.NoMatch {
 		params.Set("nomatch", codec.FormatBool(true))
 	}
+	if member.Comment != "" {
+		params.Set("comment", member.Comment)
+	}
 	return s.change(ctx, p, scope, http.MethodPost, []string{"ipset", set}, params)
 }
 

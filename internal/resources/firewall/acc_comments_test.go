@@ -35,6 +35,9 @@ func TestAccFirewall_comments(t *testing.T) {
 
 	const all = `{ Monitor = "Zürich #1", "+admins" = "staff", "+admins/10.0.9.66" = "printer" }`
 	apply("10.0.8.1", all, "[Zürich #1 staff <nil> printer]")
+	if made := mutations(target.Proxy.Count().Requests); made != 5 {
+		t.Errorf("%d changes, where only the set's comment takes one of its own", made)
+	}
 	acctest.MustRun(t, workspace, "state", "rm", address)
 	acctest.MustRun(t, workspace, "import", address, fmt.Sprintf("vm/%d", vmid))
 	acctest.MustRun(t, workspace, "plan", "-detailed-exitcode")

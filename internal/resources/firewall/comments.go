@@ -87,9 +87,8 @@ func (j *job) readSetComments(ctx context.Context) (err error) {
 	return err
 }
 
-// writeComments writes the comments that differ, and removes those that are no longer
-// configured. They decide nothing about traffic, so they come after all else.
-func (j *job) writeComments(ctx context.Context) error {
+// commentChanges are the comments that differ; "" removes one that is no longer configured.
+func (j *job) commentChanges() map[subject]string {
 	wanted := map[subject]string{}
 	for key := range j.was.comments {
 		wanted[subjectOf(key)] = ""
@@ -97,10 +96,20 @@ func (j *job) writeComments(ctx context.Context) error {
 	for key, comment := range j.want.comments {
 		wanted[subjectOf(key)] = comment
 	}
-	for on, comment := range wanted {
-		if !j.want.holds(on) || j.cur.commentOn(on) == comment {
-			continue
-		}
+	maps.DeleteFunc(wanted, func(on subject, comment string) bool { return !j.want.holds(on) || j.cur.commentOn(on) == comment })
+	return wanted
+}
+
+// takeComment hands a comment to the call that makes its subject.
+func (j *job) takeComment(on subject) string {
+	comment := j.unwritten[on]
+	delete(j.unwritten, on)
+	return comment
+}
+
+// writeComments writes the rest. They decide nothing about traffic, so they come after all else.
+func (j *job) writeComments(ctx context.Context) error {
+	for on, comment := range j.unwritten {
 		if err := j.writeComment(ctx, on, comment); err != nil {
 			return fmt.Errorf("write the comment %q: %w", comment, err)
 		}

@@ -30,6 +30,8 @@ type job struct {
 	diags     *diag.Diagnostics
 
 	cur current
+	// unwritten are the comments that this attempt has yet to write.
+	unwritten map[subject]string
 	// made is set when the security group was made here.
 	made bool
 	// warned is set once the network devices were looked at.
@@ -137,6 +139,7 @@ func (j *job) once(ctx context.Context) error {
 	if err := sequence(ctx, j.checkNames, j.group); err != nil {
 		return err
 	}
+	j.unwritten = j.commentChanges()
 	changes := j.optionChanges()
 	on := inForce(j.scope.Kind, j.cur.options.Values)
 	after := inForce(j.scope.Kind, changes.apply(j.cur.options.Values))

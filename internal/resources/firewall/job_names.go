@@ -157,8 +157,8 @@ func networkOf(cidr string) (netip.Prefix, bool) {
 }
 
 func addMember(set, cidr string, except bool) func(context.Context, *job) error {
-	member := proxmox.FirewallMember{CIDR: cidr, NoMatch: codec.Bool(except)}
 	return func(ctx context.Context, j *job) error {
+		member := proxmox.FirewallMember{CIDR: cidr, NoMatch: codec.Bool(except), Comment: j.takeComment(subject{set: set, member: cidr})}
 		return j.change(ctx, func(p proxmox.FirewallPermission) error {
 			return j.client.Firewall.AddMember(ctx, p, j.scope, set, member)
 		})
@@ -262,7 +262,7 @@ func (j *job) makeNames(ctx context.Context) error {
 		if _, exists := j.cur.aliases[name]; exists {
 			continue
 		}
-		alias := proxmox.FirewallAlias{Name: name, CIDR: j.want.aliases[name]}
+		alias := proxmox.FirewallAlias{Name: name, CIDR: j.want.aliases[name], Comment: j.takeComment(subject{alias: name})}
 		err := j.change(ctx, func(p proxmox.FirewallPermission) error {
 			return j.client.Firewall.CreateAlias(ctx, p, j.scope, alias)
 		})
