@@ -68,7 +68,8 @@ func (l *Lab) localDisks(g *guest) []map[string]any {
 			}
 			d := parseDrive(conf[key])
 			id, _, ok := volumeParts(d.file())
-			if s := l.storages[id]; !ok || (s != nil && s.shared) {
+			ofNode := d.file() == spareDisk && d["shared"] != "1"
+			if s := l.storages[id]; !ok && !ofNode || (s != nil && s.shared) {
 				continue
 			}
 			if disks[d.file()] == nil {

@@ -69,9 +69,15 @@ func (m Migration) Refusal(target, storage string) string {
 
 // bound are the devices that keep the VM on its node.
 func (m Migration) bound() []string {
-	return slices.DeleteFunc(slices.Clone(m.LocalResources), func(slot string) bool {
+	devices := slices.DeleteFunc(slices.Clone(m.LocalResources), func(slot string) bool {
 		return !bool(m.Running) && slices.Contains(m.MappedResources, slot)
 	})
+	for _, disk := range m.LocalDisks {
+		if strings.HasPrefix(disk.VolID, "/") { // PVE lists it among the volumes, and refuses it in the task.
+			devices = append(devices, disk.VolID)
+		}
+	}
+	return devices
 }
 
 // linked are the volumes that stand on others of their node. PVE copies none of them.

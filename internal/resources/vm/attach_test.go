@@ -3,6 +3,7 @@ package vm_test
 import (
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/byhand"
 )
 
@@ -48,7 +49,12 @@ func TestHostDeviceAlone(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "8.4")
 	d.lab.ByRoot(t)
-	d.apply(t, block{"name": "metal", "vmid": 20000, "node": "pve1", "disks": block{"sata0": block{"host_device": "/dev/sdb"}}})
+	metal := block{"name": "metal", "vmid": 20000, "node": "pve1", "disks": block{"sata0": block{"host_device": "/dev/sdb"}}, "cloud_init": block{}}
+	d.refused(t, metal, "The cloud-init drive needs a storage")
+	delete(metal, "cloud_init")
+	d.apply(t, metal)
+	metal["node"] = "pve2"
+	d.refused(t, metal, "it has devices of its node: /dev/sdb")
 	if diagnostics := d.Apply(t, nil); len(diagnostics) != 0 {
 		t.Error(diagnostics)
 	}
@@ -64,4 +70,19 @@ func TestHostDeviceOfRoot(t *testing.T) {
 	must(t, root.Configure(t.Context(), 20000, byhand.Params{"scsi1": "/dev/sdb"}))
 	d.apply(t, config(block{"disks": block{"scsi1": block{"host_device": "/dev/sdb"}}}))
 	d.refused(t, config(block{"disks": block{"scsi1": block{"backup": false}}}), "scsi1 is a device of the node")
+}
+
+// TestHostDeviceAndRestore: a device of the node never comes from a backup.
+func TestHostDeviceAndRestore(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	d.lab.ByRoot(t)
+	d.apply(t, config(nil))
+	backup := backedUp(t, &acctest.Target{Hand: d.lab.Hand}, 20000)
+	for slot, says := range map[string]string{"scsi0": "comes back from the backup as a volume", "scsi1": "keep the original stopped"} {
+		_, diagnostics := d.lab.Manage(t, "proxmox_vm").Plan(t, block{
+			"name": "copy", "vmid": 20001, "node": "pve1", "restore_from": backup, "disks": block{slot: block{"host_device": "/dev/sdb"}},
+		})
+		diagnostics.Says(t, says)
+	}
 }

@@ -51,7 +51,14 @@ func (d *vmDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 	d.checkInherited(backup)
 	var lacking []string
 	for slot, disk := range d.Elements("disks") {
-		if _, held := backup.Disks()[slot]; !held && settings.IsNull(disk["import_from"]) {
+		_, held := backup.Disks()[slot]
+		device, at := !settings.IsNull(disk["host_device"]), settings.At("disks").AtMapKey(slot).AtName("host_device")
+		switch {
+		case device && held:
+			d.Diags.AddAttributeError(at, slot+" comes back from the backup as a volume", "PVE restores nothing to a device of the node. Leave host_device out, and give the VM a storage.")
+		case device:
+			d.Diags.AddAttributeWarning(at, slot+" is not restored", "It is the node's device as it is now. Two VMs that run with one device destroy its data: keep the original stopped.")
+		case !held && settings.IsNull(disk["import_from"]):
 			lacking = append(lacking, slot)
 		}
 	}

@@ -238,14 +238,16 @@ func firstStorage(config settings.Document) string {
 }
 
 // bootStorage is the storage that a guest's boot disk is on, or the first of
-// its disks if it boots from none.
+// its disks if it boots from no volume.
 func bootStorage(config *proxmox.GuestConfig) string {
 	disks := config.Disks()
-	if boot, ok := config.BootDisk(); ok {
+	if boot, ok := config.BootDisk(); ok && disks[boot].Storage() != "" {
 		return disks[boot].Storage()
 	}
 	for _, slot := range slices.Sorted(maps.Keys(disks)) {
-		return disks[slot].Storage()
+		if storage := disks[slot].Storage(); storage != "" {
+			return storage
+		}
 	}
 	return ""
 }

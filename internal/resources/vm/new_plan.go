@@ -34,11 +34,16 @@ func (d *vmDraft) checkNew(ctx context.Context, c *guests.Checker) {
 	for slot, disk := range d.Elements("disks") {
 		d.checkNewDisk(settings.At("disks").AtMapKey(slot), slot, disk)
 	}
+	volumes := 0
 	d.eachVolume(func(_ string, at path.Path, storage attr.Value) {
+		volumes++
 		if settings.IsNull(storage) && d.storage() == "" && !isUnknown(d.Config.Values["storage"]) {
 			d.Diags.AddAttributeError(at, "The new volume needs a storage", "Give storage here or for the whole VM, or the provider's defaults.storage.")
 		}
 	})
+	if !settings.IsNull(d.Config.Values[cloudInitGroup.Name]) && d.storage() == "" && volumes == 0 && !isUnknown(d.Config.Values["storage"]) && !isUnknown(d.Config.Values["disks"]) {
+		d.Diags.AddAttributeError(settings.At(cloudInitGroup.Name), "The cloud-init drive needs a storage", "Give storage for the VM, or the provider's defaults.storage.")
+	}
 	d.refuseNoSystem()
 }
 
