@@ -111,22 +111,16 @@ func (e *UnclearHolderError) Error() string {
 
 // Holders finds the containers that hold a guest's volumes, on whatever node. One
 // that cannot be read is an error: it may be the one. So is one whose notes are gone
-// ([*UnclearHolderError]).
+// ([*UnclearHolderError]). Those that were found are returned beside the error.
 func Holders(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]Holder, error) {
 	resources, err := c.Cluster.Resources(ctx, "vm")
 	if err != nil {
 		return nil, err
 	}
 	var found []Holder
+	var doubt error
 	for _, r := range resources {
-		if !mayHold(c, r, guest) {
-			continue
-		}
-		named, err := mayBeNamed(ctx, c, r, holderName(guest))
-		if err != nil {
-			return nil, fmt.Errorf("look for volumes of %s on node %s: %w", guest, r.Node, err)
-		}
-		if !named {
+		if !mayHold(c, r, guest) || isNamedOtherwise(ctx, c, r, guest) {
 			continue
 		}
 		config, err := c.Containers.Pending(ctx, r.Node, r.VMID)
@@ -137,18 +131,31 @@ func Holders(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]Hol
 			continue
 		}
 		if err != nil {
-			return nil, fmt.Errorf("find out whether %s holds volumes of %s: %w", proxmox.NameGuest(proxmox.KindContainer, r.VMID, r.Name, r.Node), guest, err)
+			doubt = fmt.Errorf("find out whether %s holds volumes of %s: %w", proxmox.NameGuest(proxmox.KindContainer, r.VMID, r.Name, r.Node), guest, err)
+			continue
 		}
 		running, keeps := keepsFor(guest, config.Description())
 		if !keeps && config.Name() == holderName(guest) && !codec.HasMarker(config.Description()) && !proxmox.IsStub(proxmox.Guest{}, config) {
-			return nil, &UnclearHolderError{Node: config.Node, VMID: r.VMID, Guest: guest}
+			doubt = &UnclearHolderError{Node: config.Node, VMID: r.VMID, Guest: guest}
 		}
 		if marker, marked := config.Marker(); keeps && marked {
 			held := proxmox.Guest{Kind: proxmox.KindContainer, VMID: r.VMID, Node: config.Node, UID: marker.UID, MACs: config.MACs()}
 			found = append(found, Holder{Guest: held, Slots: leftIn(config), WasRunning: running, Had: hadIn(config.Description())})
 		}
 	}
-	return found, nil
+	return found, doubt
+}
+
+// isNamedOtherwise reports whether a container is known not to have the name of the guest's
+// holder. A holder is made beside its guest: there, only the node's own word counts.
+func isNamedOtherwise(ctx context.Context, c *proxmox.Client, r proxmox.Resource, guest proxmox.Guest) bool {
+	if r.Node == guest.Node {
+		if _, err := c.View.LiveGuests(ctx, r.Node, proxmox.KindContainer); err != nil {
+			return false
+		}
+	}
+	named, err := mayBeNamed(ctx, c, r, holderName(guest))
+	return err == nil && !named
 }
 
 // HeldFor reports whether there is a container by whose name it may hold volumes of

@@ -443,4 +443,10 @@ func TestHolderUnderAFormerName(t *testing.T) {
 	if found, err := Holders(t.Context(), c, guest); err != nil || len(found) != 1 {
 		t.Errorf("found %v, %v", found, err)
 	}
+
+	_, err := lab.Faults().Add(pvelab.Fault{Path: "/nodes/pve1/lxc.*", Status: 500, Text: "hostname lookup 'pve1' failed", Times: -1})
+	pvetest.NoError(t, err)
+	if found, err := Holders(t.Context(), labClient(t, lab), guest); err == nil {
+		t.Errorf("its node is silent, and %v are taken for all", found)
+	}
 }

@@ -16,10 +16,12 @@ func TestListedAsAFormerGuest(t *testing.T) {
 	ctx := t.Context()
 	const uid = "5f0c1f3e-6a7b-4c8d-9e0f-000000000001"
 	protocol.Must(t, lab.Hand.CreateVM(ctx, "pve1", 20000, byhand.Params{"name": "golden", "template": 1}))
+	protocol.Must(t, lab.Hand.CreateVM(ctx, "pve1", 9100, byhand.Params{"name": "nightly", "template": 1}))
 	lab.Faults().DelayStatd(true)
 	protocol.Must(t, lab.Hand.Task(ctx, http.MethodDelete, "/nodes/pve1/qemu/20000", nil))
 	protocol.Must(t, lab.Hand.CreateVM(ctx, "pve1", 20000, byhand.Params{"name": "web", "description": "terraform-proxmox-uid=" + uid + "/20000"}))
 	protocol.Must(t, lab.Hand.CreateVM(ctx, "pve1", 20001, byhand.Params{"name": "golden", "template": 1, "description": "terraform-proxmox-uid=" + uid + "/20001"}))
+	protocol.Must(t, lab.Hand.CreateVM(ctx, "pve1", 9101, byhand.Params{"name": "nightly", "template": 1}))
 
 	for _, filter := range []protocol.Object{{}, {"name": "w*"}} {
 		if found, diagnostics := lab.List(t, "proxmox_vm", filter, 10, false); len(found) != 1 || found[0].Identity["vmid"] != 20000.0 {
@@ -29,7 +31,9 @@ func TestListedAsAFormerGuest(t *testing.T) {
 	if vm, diagnostics := lab.ReadDataSource(t, "proxmox_vm", protocol.Object{"uid": uid}); vm["vmid"] != 20000.0 {
 		t.Errorf("the uid is that of %v: %s", vm["vmid"], diagnostics)
 	}
-	if template, diagnostics := lab.ReadDataSource(t, "proxmox_template", protocol.Object{"name": "golden"}); template["vmid"] != 20001.0 {
-		t.Errorf("the template is %v: %s", template["vmid"], diagnostics)
+	for vmid, asked := range map[float64]protocol.Object{20001: {"name": "golden"}, 9101: {"name": "nightly", "most_recent": true}} {
+		if template, diagnostics := lab.ReadDataSource(t, "proxmox_template", asked); template["vmid"] != vmid {
+			t.Errorf("%v finds %v: %s", asked, template["vmid"], diagnostics)
+		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 func guestsSchema() schema.Schema {
 	return schema.Schema{
 		MarkdownDescription: "The VMs and containers that the token may read (VM.Audit), whoever owns them, or the templates. " +
-			"Names and power are what the nodes last told the cluster, up to ten seconds old.",
+			"Names, power and which are templates are what the nodes last told the cluster, up to ten seconds old.",
 		Attributes: map[string]schema.Attribute{
 			"kind": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{stringvalidator.OneOf("vm", kindContainer)}, MarkdownDescription: "Only `vm` or only `container`.",

@@ -44,8 +44,12 @@ func (w wanted) matches(guest proxmox.Resource) bool {
 	if w.vmid != 0 {
 		return guest.VMID == w.vmid
 	}
-	return guest.Type == string(proxmox.KindVM) && (w.node == "" || guest.Node == w.node) &&
-		(guest.Name == w.name || w.name == "" && bool(guest.Template)) && w.tagged(guest.Tags)
+	return w.mayMatch(guest) && (guest.Name == w.name || w.name == "" && bool(guest.Template))
+}
+
+// mayMatch judges by what is never out of date in the cluster's list.
+func (w wanted) mayMatch(guest proxmox.Resource) bool {
+	return guest.Type == string(proxmox.KindVM) && (w.node == "" || guest.Node == w.node) && w.tagged(guest.Tags)
 }
 
 // tagged reports whether a guest's tags have all that are wanted, in whatever case.
@@ -68,11 +72,11 @@ func find(ctx context.Context, client *proxmox.Client, w wanted) (*proxmox.Guest
 	}
 	found, err := findAmong(ctx, client, w, guests)
 	var missing *notFoundError
-	if w.vmid != 0 || !errors.As(err, &missing) {
+	if w.vmid != 0 || !w.mostRecent && !errors.As(err, &missing) {
 		return found, err
 	}
-	// It may have been made a moment ago.
-	guests = slices.DeleteFunc(slices.Clone(guests), func(guest proxmox.Resource) bool { return guest.Type != string(proxmox.KindVM) })
+	// It, or a newer one, may have been made a moment ago.
+	guests = slices.DeleteFunc(slices.Clone(guests), func(guest proxmox.Resource) bool { return !w.mayMatch(guest) })
 	for i, guest := range guests {
 		if guests[i], err = client.View.Current(ctx, guest); err != nil {
 			return nil, fmt.Errorf("list the VMs of node %s: %w", guest.Node, err)

@@ -63,8 +63,8 @@ func isHeld(ctx context.Context, f *guests.Refresh) bool {
 	if err != nil || !named {
 		return false
 	}
-	holders, err := lifecycle.Holders(ctx, f.Client, f.Guest)
-	return err == nil && len(holders) > 0
+	holders, _ := lifecycle.Holders(ctx, f.Client, guest) // Another node that is down fails no refresh.
+	return len(holders) > 0
 }
 
 // readGone lets a container that is gone leave the state, unless another one holds
