@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/byhand"
@@ -146,10 +147,8 @@ func TestAccVM_haMoves(t *testing.T) {
 `)
 	workspace, vm := applied(t, target, config)
 	move(t, target, vmidOf(vm), "pve2")
-	for range 600 {
-		if len(jobs(t, target, vmidOf(vm))) == 1 && jobs(t, target, vmidOf(vm))["pve1"] != nil {
-			break
-		}
+	for end := time.Now().Add(time.Minute); jobs(t, target, vmidOf(vm))["pve1"] == nil && time.Now().Before(end); {
+		time.Sleep(20 * time.Millisecond)
 	}
 	emptyPlan(t, workspace)
 	if jobs(t, target, vmidOf(vm))["pve1"] == nil {
