@@ -85,8 +85,8 @@ func (v *View) Guest(ctx context.Context, vmid int) (Resource, bool, error) {
 	return found.Guests[place], true, nil
 }
 
-// Expect says that this run makes a "pool", a "storage" or a "bridge", on all nodes or on
-// some. What is planned later may name it.
+// Expect says that this run makes a "pool", a "storage", a "bridge" or an "HA group", on all
+// nodes or on some. What is planned later may name it.
 func (v *View) Expect(what, name string, nodes ...string) {
 	if len(nodes) == 0 {
 		nodes = []string{""}

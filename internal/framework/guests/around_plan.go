@@ -132,6 +132,9 @@ func (c *Checker) checkGroup(ctx context.Context, name string) {
 		return
 	}
 	i := slices.IndexFunc(groups, func(g proxmox.HAGroup) bool { return g.Name == name })
+	if i < 0 && c.Client.View.Expects("HA group", name, "") {
+		return
+	}
 	if i < 0 {
 		d.Diags.AddAttributeError(here, fmt.Sprintf("There is no HA group %q", name), "Create it first, or name another.")
 		return

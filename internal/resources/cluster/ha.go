@@ -58,6 +58,9 @@ var haGroup = objects.Kind{
 	Doc:  "A group of nodes that guests under HA run on, in PVE 8: a guest joins it by `ha = { group = … }`. PVE 9 has made rules of groups, which are `proxmox_ha_rule`.",
 	List: "/cluster/ha/groups", Item: "/cluster/ha/groups/{group}", Guarded: true,
 	Until: 8, Instead: "It has made rules of its groups: replace this resource by a proxmox_ha_rule, and import the rule that PVE has made.",
+	Check: func(_ context.Context, change *objects.Change) {
+		change.Client.View.Expect("HA group", change.Plan.Text("name"))
+	},
 	Settings: settings.Group{Settings: []settings.Setting{
 		haName("group", "The group's name."),
 		haNodes("The nodes, by name, with their priorities: guests run on the nodes that are there with the highest one."),

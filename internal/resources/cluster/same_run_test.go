@@ -5,6 +5,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/provider"
+	"terraform-provider-proxmox/pvelab"
 )
 
 // inRange configures a provider that makes guests.
@@ -41,6 +42,10 @@ func TestMadeInTheSameRun(t *testing.T) {
 			}},
 			`There is no storage "nas"`,
 		},
+		"an HA group": {
+			[]made{{"proxmox_ha_group", protocol.Object{"name": "fast", "nodes": protocol.Object{"pve1": 1}}}},
+			vm(protocol.Object{"ha": protocol.Object{"group": "fast"}}), `There is no HA group "fast"`,
+		},
 		"a bridge": {[]made{{"proxmox_network_interface", protocol.Object{"node": "pve1", "name": "vmbr9", "bridge": protocol.Object{}}}}, attached("vmbr9"), `There is no bridge "vmbr9"`},
 		"a VNet": {[]made{
 			{"proxmox_sdn_zone", protocol.Object{"name": "lab", "vlan": protocol.Object{"bridge": "vmbr0"}}},
@@ -50,7 +55,11 @@ func TestMadeInTheSameRun(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			lab := protocol.NewLab(t, provider.New("test")(), "full", inRange)
+			options := pvelab.Options{Speed: 100}
+			if test.first[0].kind == "proxmox_ha_group" {
+				options.Version = "8.4"
+			}
+			lab := protocol.NewLabOf(t, options, provider.New("test")(), "full", inRange)
 			_, diagnostics := lab.Manage(t, test.then.kind).Plan(t, test.then.config)
 			diagnostics.Errors().Single(t, test.refuse)
 			var plans []*protocol.Plan
