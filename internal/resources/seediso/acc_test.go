@@ -131,8 +131,10 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 		t.Errorf("volume_id is %s, want %s", text(first, "volume_id"), want)
 	}
 	b.wantVolumes(uid, text(first, "volume_id"))
-	if size := b.Images(t, b.storage)[0].Size; fmt.Sprint(size) != fmt.Sprint(first.Values["size"]) {
-		t.Errorf("size is %v, the storage lists %d", first.Values["size"], size)
+	for _, image := range b.Images(t, b.storage) {
+		if image.VolID == text(first, "volume_id") && fmt.Sprint(image.Size) != fmt.Sprint(first.Values["size"]) {
+			t.Errorf("size is %v, the storage lists %d", first.Values["size"], image.Size)
+		}
 	}
 
 	// Another network keeps the instance, other user data make another one.
