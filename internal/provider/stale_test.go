@@ -31,6 +31,8 @@ func TestListedAsAFormerGuest(t *testing.T) {
 	if vm, diagnostics := lab.ReadDataSource(t, "proxmox_vm", protocol.Object{"uid": uid}); vm["vmid"] != 20000.0 {
 		t.Errorf("the uid is that of %v: %s", vm["vmid"], diagnostics)
 	}
+	_, twins := lab.ReadDataSource(t, "proxmox_template", protocol.Object{"name": "nightly"})
+	twins.Says(t, "2 templates")
 	for vmid, asked := range map[float64]protocol.Object{20001: {"name": "golden"}, 9101: {"name": "nightly", "most_recent": true}} {
 		if template, diagnostics := lab.ReadDataSource(t, "proxmox_template", asked); template["vmid"] != vmid {
 			t.Errorf("%v finds %v: %s", asked, template["vmid"], diagnostics)

@@ -102,8 +102,8 @@ func TestTemplateByTags(t *testing.T) {
 	t.Parallel()
 
 	lab := newLab(t, "full")
-	for vmid, tags := range map[int]string{9100: "debian;stable", 9101: "Debian;stable", 9102: "debian"} {
-		if err := lab.Hand.CreateVM(t.Context(), "pve1", vmid, byhand.Params{"name": "image", "tags": tags, "template": 1}); err != nil {
+	for i, tags := range []string{"debian;stable", "Debian;stable", "debian"} {
+		if err := lab.Hand.CreateVM(t.Context(), "pve1", 9100+i, byhand.Params{"name": "image", "tags": tags, "template": 1}); err != nil {
 			t.Fatal(err)
 		}
 	}

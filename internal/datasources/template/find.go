@@ -3,7 +3,6 @@ package template
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -70,24 +69,13 @@ func find(ctx context.Context, client *proxmox.Client, w wanted) (*proxmox.Guest
 	if err != nil {
 		return nil, fmt.Errorf("list the guests: %w", err)
 	}
-	found, err := findAmong(ctx, client, w, guests)
-	var missing *notFoundError
-	if w.vmid != 0 || !w.mostRecent && !errors.As(err, &missing) {
-		return found, err
-	}
-	// It, or a newer one, may have been made a moment ago.
-	guests = slices.DeleteFunc(slices.Clone(guests), func(guest proxmox.Resource) bool { return !w.mayMatch(guest) })
-	for i, guest := range guests {
-		if guests[i], err = client.View.Current(ctx, guest); err != nil {
-			return nil, fmt.Errorf("list the VMs of node %s: %w", guest.Node, err)
-		}
-	}
-	return findAmong(ctx, client, w, guests)
-}
-
-func findAmong(ctx context.Context, client *proxmox.Client, w wanted, guests []proxmox.Resource) (*proxmox.GuestConfig, error) {
 	var candidates, templates []*proxmox.GuestConfig
 	for _, guest := range guests {
+		if w.vmid == 0 && w.mayMatch(guest) {
+			if guest, err = client.View.Current(ctx, guest); err != nil {
+				return nil, fmt.Errorf("list the VMs of node %s: %w", guest.Node, err)
+			}
+		}
 		if !w.matches(guest) {
 			continue
 		}
@@ -97,9 +85,6 @@ func findAmong(ctx context.Context, client *proxmox.Client, w wanted, guests []p
 		config, err := client.View.VMConfig(ctx, guest.Node, guest.VMID)
 		if err != nil {
 			return nil, fmt.Errorf("read VM %d: %w", guest.VMID, err)
-		}
-		if w.vmid == 0 && w.name != "" && config.Name() != w.name {
-			continue
 		}
 		candidates = append(candidates, config)
 		if config.Template() {
