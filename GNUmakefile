@@ -44,6 +44,9 @@ define each
 [ -z "$$failed" ] || { echo "failed:$$failed"; exit 1; }
 endef
 
+# Compiler, tests and CLIs live for seconds: collecting garbage seldom spares CPU time.
+unit acc: export GOGC ?= 400
+
 # Many wait for the lab or a clock most of their time: eight at once keep a core busy.
 .PHONY: unit
 unit: ## Run the tests that need no CLI

@@ -46,8 +46,8 @@ func (target *Target) StopAt(t *testing.T, workspace *cli.Workspace, at proxy.Fa
 // goes on when the provider is killed.
 func (target *Target) Settle(t *testing.T) {
 	t.Helper()
-	for begun := time.Now(); !target.idle(t, time.Since(begun) > 5*time.Second); time.Sleep(50 * time.Millisecond) {
-		if time.Since(begun) > 2*time.Minute {
+	for begun := time.Now(); !target.idle(t, time.Since(begun) > 5*time.Second); time.Sleep(byhand.Pause(begun)) {
+		if time.Since(begun) > 5*time.Minute {
 			t.Fatal("PVE's tasks do not end")
 		}
 	}

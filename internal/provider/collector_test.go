@@ -25,6 +25,7 @@ func TestCollectSeldom(t *testing.T) {
 			for key, value := range test.env {
 				t.Setenv(key, value)
 			}
+			debug.SetGCPercent(100)
 			CollectSeldom()
 			if got := debug.SetGCPercent(100); got != test.percent {
 				t.Errorf("garbage is collected at %d %%, want %d", got, test.percent)

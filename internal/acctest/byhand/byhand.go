@@ -226,7 +226,7 @@ func (h *Hand) Wait(ctx context.Context, upid string) error {
 	}
 	path := "/nodes/" + fields[1] + "/tasks/" + url.PathEscape(upid) + "/status"
 
-	for {
+	for begun := time.Now(); ; {
 		var status struct {
 			Status     string `json:"status"`
 			ExitStatus string `json:"exitstatus"`
@@ -243,7 +243,13 @@ func (h *Hand) Wait(ctx context.Context, upid string) error {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-time.After(50 * time.Millisecond):
+		case <-time.After(Pause(begun)):
 		}
 	}
+}
+
+// Pause is how long to wait before looking again at what has been going on since begun. It
+// grows, since twenty looks a second by each test keep a real node from its work.
+func Pause(begun time.Time) time.Duration {
+	return min(10*time.Millisecond+time.Since(begun)/3, 2*time.Second)
 }
