@@ -17,8 +17,8 @@ import (
 type Facts struct {
 	// BootDisk is the slot of the template's boot disk, such as scsi0.
 	BootDisk string
-	// Storage holds it.
-	Storage string
+	// Volume is its id, and Storage holds it.
+	Volume, Storage string
 	// SizeGiB is its size in GiB, rounded up.
 	SizeGiB int
 	// Bridges are the node's, sorted; at least one.
@@ -41,7 +41,8 @@ func (target *Target) Facts(t *testing.T) Facts {
 	if facts.BootDisk == "" {
 		t.Fatalf("template %d boots from no disk: boot is %q", target.Template, config["boot"])
 	}
-	facts.Storage, _, _ = strings.Cut(config[facts.BootDisk], ":")
+	facts.Volume, _, _ = strings.Cut(config[facts.BootDisk], ",")
+	facts.Storage, _, _ = strings.Cut(facts.Volume, ":")
 	facts.SizeGiB = sizeGiB(t, config[facts.BootDisk])
 	facts.Bridges = target.bridges(t)
 

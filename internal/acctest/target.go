@@ -75,13 +75,6 @@ func OnlyLab(t *testing.T, reason string, lab ...pvelab.Options) *Target {
 	return New(t, lab...)
 }
 
-// NewLab is [OnlyLab] for a test that looks into the lab, or changes it by hand.
-func NewLab(t *testing.T, options pvelab.Options) *Target {
-	t.Helper()
-
-	return OnlyLab(t, "it looks into it", options)
-}
-
 // NeedLab skips a test on a real node, and says why.
 func NeedLab(t *testing.T, reason string) {
 	t.Helper()
@@ -206,6 +199,15 @@ func (target *Target) sweep(t *testing.T) {
 // middle: ids are given upward from the highest in use, so that a stranger at
 // the end would leave none.
 func (target *Target) Foreign(offset int) int { return target.First + idsPerTest/2 + offset }
+
+// Narrowed returns the target without its last id, and that id: for a guest that is
+// outside the provider's range, and still swept after the test.
+func (target *Target) Narrowed() (inner *Target, outside int) {
+	narrow := *target
+	narrow.Last--
+
+	return &narrow, target.Last
+}
 
 // Provider renders the provider block. extra holds further attributes.
 func (target *Target) Provider(extra ...string) string {

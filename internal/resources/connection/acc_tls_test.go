@@ -5,6 +5,7 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -20,7 +21,6 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/acctest"
-	"terraform-provider-proxmox/pvelab"
 )
 
 // impostor is a server with a certificate that signs itself, for an address,
@@ -44,11 +44,24 @@ func impostor(t *testing.T, address net.IP, until time.Time) (url, ca string) {
 	return server.URL, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
 }
 
+// fingerprint is that of an endpoint's certificate, as PVE shows it.
+func fingerprint(t *testing.T, endpoint string) string {
+	t.Helper()
+	dialer := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}} //nolint:gosec // Nothing is sent.
+	connection, err := dialer.DialContext(t.Context(), "tcp", strings.TrimSuffix(strings.TrimPrefix(endpoint, "https://"), "/"))
+	acctest.Must(t, err)
+	secure, _ := connection.(*tls.Conn)
+	sum := sha256.Sum256(secure.ConnectionState().PeerCertificates[0].Raw)
+	acctest.Must(t, connection.Close())
+
+	return strings.ReplaceAll(fmt.Sprintf("% X", sum), " ", ":")
+}
+
 // TestAccConnection_tls: whatever is wrong with a certificate has a message of
 // its own, with what to do about it.
 func TestAccConnection_tls(t *testing.T) {
 	t.Parallel()
-	target := acctest.NewLab(t, pvelab.Options{})
+	target := acctest.New(t)
 	workspace := target.Workspace(t)
 	here, tomorrow := net.IPv4(127, 0, 0, 1), time.Now().Add(24*time.Hour)
 	named, namedCA := impostor(t, net.IPv4(192, 0, 2, 1), tomorrow)
@@ -57,8 +70,8 @@ func TestAccConnection_tls(t *testing.T) {
 	var configuration strings.Builder
 	fmt.Fprintf(&configuration, "terraform {\n  required_providers {\n    proxmox = { source = %q }\n  }\n}\n", acctest.Source)
 	for name, trust := range map[string]string{
-		"pinned":  fmt.Sprintf("endpoint = %q\ntls_fingerprint = %q", target.Lab.URL(), strings.Repeat("AB", 32)),
-		"unknown": fmt.Sprintf("endpoint = %q", target.Lab.URL()),
+		"pinned":  fmt.Sprintf("endpoint = %q\ntls_fingerprint = %q", target.Direct, strings.Repeat("AB", 32)),
+		"unknown": fmt.Sprintf("endpoint = %q", target.Endpoint),
 		"named":   fmt.Sprintf("endpoint = %q\nca_pem = <<-EOT\n%sEOT", named, namedCA),
 		"expired": fmt.Sprintf("endpoint = %q\nca_pem = <<-EOT\n%sEOT", expired, expiredCA),
 	} {
@@ -71,7 +84,7 @@ func TestAccConnection_tls(t *testing.T) {
 		t.Errorf("they are trusted:\n%s", output)
 	}
 	said(t, output,
-		"certificate is not the pinned one", target.Lab.Fingerprint(), "If the node's certificate was renewed, set tls_fingerprint anew",
+		"certificate is not the pinned one", fingerprint(t, target.Direct), "If the node's certificate was renewed, set tls_fingerprint anew",
 		"certificate was signed by an unknown authority", "Name the CA that signed it in ca_file or ca_pem",
 		"certificate is for another name", "192.0.2.1", "Use a name that the certificate holds as endpoint",
 		"certificate is expired or not yet valid", "pvecm updatecerts",

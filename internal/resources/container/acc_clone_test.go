@@ -34,9 +34,7 @@ func TestAccContainer_clone(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)
 	ctx := context.Background()
-	inner := *target
-	inner.Last-- // The source is outside of the provider's range.
-	source := target.Last
+	inner, source := target.Narrowed()
 	acctest.Must(t, target.Hand.Task(ctx, http.MethodPost, "/nodes/"+target.Node+"/lxc", byhand.Params{
 		"vmid": source, "hostname": "acc-original", "ostemplate": target.Here(oldTemplate), "unprivileged": 1, "memory": 128,
 		"rootfs": target.Here("local-lvm:1"), "mp0": target.Here("local-lvm:1,mp=/data,backup=1"), "net0": "name=eth0,bridge=vmbr0",

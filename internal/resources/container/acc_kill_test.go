@@ -109,24 +109,30 @@ func TestAccContainer_killedCloning(t *testing.T) {
 		t.Skip("clones a container for every change that a create makes")
 	}
 	t.Parallel()
-	target := acctest.OnlyLab(t, "it takes a container outside of the tests' ids", pvelab.Options{Speed: fast})
+	target := acctest.OnlyLab(t, "it takes two nodes, each with a storage of its own for containers", pvelab.Options{Speed: fast})
 	acctest.Must(t, target.Hand.Task(context.Background(), http.MethodPost, "/nodes/pve1/lxc", byhand.Params{
 		"vmid": 9100, "hostname": "original", "ostemplate": oldTemplate, "unprivileged": 1, "rootfs": "local-lvm:1",
 	}))
-	workspace := target.Workspace(t)
-	acctest.Must(t, workspace.Write(target.Provider()+`
+	killedMaking(t, target, "pve2", target.Provider()+`
 resource "proxmox_container" "test" {
   hostname   = "acc-cloned"
   clone_from = 9100
   node       = "pve2"
 }
-`))
+`)
+}
+
+// killedMaking kills the provider after each change that makes a container on a node.
+func killedMaking(t *testing.T, target *acctest.Target, node, configuration string) {
+	t.Helper()
+	workspace := target.Workspace(t)
+	acctest.Must(t, workspace.Write(configuration))
 	calls, more := 0, true
 	for ; more; calls++ {
 		acctest.MustRun(t, workspace, "plan", "-out", "create.plan")
 		_, more = target.StopAt(t, workspace, proxy.Fault{Changes: true, Skip: calls}, (*cli.Process).KillProvider, "apply", "create.plan")
 		target.Settle(t)
-		finishCloning(t, target, workspace)
+		finishMaking(t, target, workspace, node)
 		acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 	}
 	t.Logf("killed after each of %d changes", calls-1)
@@ -172,22 +178,22 @@ func TestAccContainer_killedMoving(t *testing.T) {
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 }
 
-// finishCloning applies until the container that a killed run has begun is in the state,
+// finishMaking applies until the container that a killed run has begun is in the state,
 // finished and the only one.
-func finishCloning(t *testing.T, target *acctest.Target, workspace *cli.Workspace) {
+func finishMaking(t *testing.T, target *acctest.Target, workspace *cli.Workspace, want string) {
 	t.Helper()
 	output, err := workspace.Run(context.Background(), "apply", "-auto-approve")
 	if err != nil {
 		if !strings.Contains(acctest.Unwrap(output+err.Error()), "did not finish") {
 			t.Fatalf("%v\n%s", err, output)
 		}
-		acctest.MustRun(t, workspace, "import", address, fmt.Sprint(target.First))
+		acctest.MustRun(t, workspace, "import", address, fmt.Sprint(only(t, target)))
 		acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	}
 	made, err := target.Hand.LiveGuests(context.Background())
 	acctest.Must(t, err)
 	made = slices.DeleteFunc(made, func(guest byhand.Guest) bool { return !target.Mine(guest.VMID) })
-	if node, err := target.Hand.Node(context.Background(), vmidIn(t, workspace)); err != nil || node != "pve2" {
+	if node, err := target.Hand.Node(context.Background(), vmidIn(t, workspace)); err != nil || node != want {
 		t.Errorf("it is on %s (%v)", node, err)
 	}
 	if len(made) != 1 && !strings.Contains(output, "has the name of") {

@@ -8,19 +8,15 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/byhand"
-	"terraform-provider-proxmox/internal/acctest/cli"
-	"terraform-provider-proxmox/internal/acctest/proxy"
 	"terraform-provider-proxmox/pvelab"
 )
 
 // backedUp makes a container of nobody's outside of the provider's range, and a backup of it,
 // whose id it returns.
-func backedUp(t *testing.T, target *acctest.Target) (inner acctest.Target, backup string) {
+func backedUp(t *testing.T, target *acctest.Target) (inner *acctest.Target, backup string) {
 	t.Helper()
 	ctx := context.Background()
-	inner = *target
-	inner.Last--
-	source := target.Last
+	inner, source := target.Narrowed()
 	acctest.Must(t, target.Hand.Task(ctx, http.MethodPost, "/nodes/"+target.Node+"/lxc", byhand.Params{
 		"vmid": source, "hostname": "acc-original", "ostemplate": target.Here(oldTemplate), "unprivileged": 1, "memory": 128, "description": "what it is for",
 		"rootfs": target.Here("local-lvm:1"), "mp0": target.Here("local-lvm:1,mp=/data,backup=1"), "net0": "name=eth0,bridge=vmbr0",
@@ -58,7 +54,7 @@ func TestAccContainer_restore(t *testing.T) {
 	target := newTarget(t)
 	inner, backup := backedUp(t, target)
 	workspace := target.Workspace(t)
-	acctest.Must(t, workspace.Write(restored(&inner, "acc-copy", backup)))
+	acctest.Must(t, workspace.Write(restored(inner, "acc-copy", backup)))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	empty(t, workspace)
 	made := vmidIn(t, workspace)
@@ -75,7 +71,7 @@ func TestAccContainer_restore(t *testing.T) {
 		t.Errorf("both have %s", after["net0"])
 	}
 
-	checkImport(t, target, restored(&inner, "acc-copy", backup), made)
+	checkImport(t, target, restored(inner, "acc-copy", backup), made)
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 }
 
@@ -93,36 +89,13 @@ func checkImport(t *testing.T, target *acctest.Target, configuration string, vmi
 	}
 }
 
-// TestAccContainer_restoreKilled kills the provider after every single call of a creation
+// TestAccContainer_restoreKilled kills the provider after every change of a creation
 // from a backup: one container is there in the end.
 func TestAccContainer_restoreKilled(t *testing.T) {
 	if testing.Short() {
-		t.Skip("creates a container for every call that a create makes")
+		t.Skip("creates a container for every change that a create makes")
 	}
 	t.Parallel()
-	target := acctest.OnlyLab(t, "it takes a container outside of the tests' ids", pvelab.Options{Speed: fast})
-	ctx := context.Background()
-	acctest.Must(t, target.Hand.Task(ctx, http.MethodPost, "/nodes/pve2/lxc", byhand.Params{
-		"vmid": 9100, "hostname": "original", "ostemplate": oldTemplate, "unprivileged": 1, "rootfs": "local-lvm:1",
-	}))
-	acctest.Must(t, target.Hand.Task(ctx, http.MethodPost, "/nodes/pve2/vzdump", byhand.Params{"vmid": 9100, "storage": "local"}))
-	var found []struct{ VolID string }
-	acctest.Must(t, target.Hand.List(ctx, "/nodes/pve2/storage/local/content", byhand.Params{"content": "backup"}, &found))
-	workspace := target.Workspace(t)
-	acctest.Must(t, workspace.Write(target.Provider()+fmt.Sprintf(`
-resource "proxmox_container" "test" {
-  hostname     = "acc-restored"
-  restore_from = %q
-  node         = "pve2"
-}
-`, found[0].VolID)))
-	calls, more := 0, true
-	for ; more; calls++ {
-		acctest.MustRun(t, workspace, "plan", "-out", "create.plan")
-		_, more = target.StopAt(t, workspace, proxy.Fault{Skip: calls}, (*cli.Process).KillProvider, "apply", "create.plan")
-		target.Settle(t)
-		finishCloning(t, target, workspace)
-		acctest.MustRun(t, workspace, "destroy", "-auto-approve")
-	}
-	t.Logf("killed after each of %d calls", calls-1)
+	target, backup := backedUp(t, newTarget(t, pvelab.Options{Speed: fast}))
+	killedMaking(t, target, target.Node, restored(target, "acc-restored", backup))
 }

@@ -71,13 +71,11 @@ func byHand(t *testing.T, target *acctest.Target, vmid int, changes byhand.Param
 // the test's.
 func containers(t *testing.T, target *acctest.Target) []int {
 	t.Helper()
-	var listed []struct {
-		VMID int `json:"vmid"`
-	}
-	acctest.Must(t, target.Hand.Call(context.Background(), http.MethodGet, "/nodes/"+target.Node+"/lxc", nil, &listed))
+	listed, err := target.Hand.LiveGuests(context.Background())
+	acctest.Must(t, err)
 	ids := make([]int, 0, len(listed))
 	for _, each := range listed {
-		if each.VMID >= target.First && each.VMID <= target.Last {
+		if each.Type == "lxc" && target.Mine(each.VMID) {
 			ids = append(ids, each.VMID)
 		}
 	}

@@ -19,9 +19,8 @@ const standIn = 20001
 // examples/two-sites writes it: one lab is 8.4, the other 9.2.
 func TestAccFence_twoSites(t *testing.T) {
 	t.Parallel()
-	needLab(t)
 
-	dc1, dc2 := newTarget(t, "8.4"), acctest.New(t, pvelab.Options{Version: "9.2", Speed: 200})
+	dc1, dc2 := labSite(t, "it takes two clusters", "8.4").Target, acctest.New(t, pvelab.Options{Version: "9.2", Speed: 200})
 	example, err := os.ReadFile("../../../examples/two-sites/main.tf")
 	acctest.Must(t, err)
 	workspace := dc1.Workspace(t)

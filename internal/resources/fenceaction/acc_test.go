@@ -25,69 +25,81 @@ func TestMain(m *testing.M) { acctest.Main(m) }
 
 const (
 	address = "proxmox_fence_action.test"
-	// stranger is a VM that the provider does not own, on another node than the one
-	// that answers.
+	// stranger is the id of the lab's VM that is fenced.
 	stranger = 101
-	node     = "pve2"
 )
 
-// needLab skips a test on a real node, where a fence would cut off somebody's guest.
-func needLab(t *testing.T) {
-	t.Helper()
-	acctest.NeedLab(t, "guests of others and their nodes are fenced")
+// site is a target with a running VM that the provider does not own. In a cluster that is
+// on another node than the one that answers.
+type site struct {
+	*acctest.Target
+	vmid int
+	node string
 }
 
-// newTarget is a lab with the stranger running.
-func newTarget(t *testing.T, version string) *acctest.Target {
+func newSite(t *testing.T, target *acctest.Target) site {
 	t.Helper()
 
-	target := acctest.New(t, pvelab.Options{Version: version, Speed: 200})
-	makeVM(t, target, stranger, nil)
-	return target
+	nodes := target.Nodes(t)
+	s := site{Target: target, vmid: stranger, node: nodes[min(1, len(nodes)-1)]}
+	if target.Lab == nil {
+		s.Target, s.vmid = target.Narrowed()
+	}
+	s.run(t, s.vmid, nil)
+	return s
 }
 
-func makeVM(t *testing.T, target *acctest.Target, vmid int, params byhand.Params) {
+// labSite is a site for a test that a real node cannot bear.
+func labSite(t *testing.T, reason, version string) site {
+	t.Helper()
+	return newSite(t, acctest.OnlyLab(t, reason, pvelab.Options{Version: version, Speed: 200}))
+}
+
+func (s site) run(t *testing.T, vmid int, params byhand.Params) {
 	t.Helper()
 
 	ctx := context.Background()
-	acctest.Must(t, target.Hand.CreateVM(ctx, node, vmid, params))
-	acctest.Must(t, target.Hand.Power(ctx, vmid, "start"))
+	acctest.Must(t, s.Hand.CreateVM(ctx, s.node, vmid, params))
+	acctest.Must(t, s.Hand.Power(ctx, vmid, "start"))
 }
 
-func fence(target *acctest.Target, body string) string {
-	return target.Provider(`fence_scope = { vmids = [101], nodes = ["pve1", "pve2"] }`) + fmt.Sprintf(`
+func (s site) fence(body string) string {
+	return s.Provider(fmt.Sprintf("fence_scope = { vmids = [%d], nodes = [%q] }", s.vmid, s.node)) + fmt.Sprintf(`
 resource "proxmox_fence_action" "test" {
   node    = %q
   foreign = true
   %s
 }
-`, node, body)
+`, s.node, body)
 }
 
-const stop = "action = \"vm.stop\"\nvmid = 101\n"
+// stop is a fence that stops the VM.
+func (s site) stop(more string) string {
+	return s.fence(fmt.Sprintf("action = \"vm.stop\"\nvmid = %d\n%s", s.vmid, more))
+}
 
 func is(attribute, value string) statecheck.StateCheck {
 	return statecheck.ExpectKnownValue(address, tfjsonpath.New(attribute), knownvalue.StringExact(value))
 }
 
 // power waits for a VM's power: HA takes its time.
-func power(t *testing.T, hand *byhand.Hand, want string) {
+func power(t *testing.T, hand *byhand.Hand, vmid int, want string) {
 	t.Helper()
 
 	for range 6000 {
-		status, err := hand.Status(context.Background(), stranger)
+		status, err := hand.Status(context.Background(), vmid)
 		acctest.Must(t, err)
 		if status == want {
 			return
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
-	t.Fatalf("VM %d does not become %s", stranger, want)
+	t.Fatalf("VM %d does not become %s", vmid, want)
 }
 
-func awaits(t *testing.T, target *acctest.Target, want string) func() {
+func awaits(t *testing.T, target site, want string) func() {
 	t.Helper()
-	return func() { power(t, target.Hand, want) }
+	return func() { power(t, target.Hand, target.vmid, want) }
 }
 
 func empty() resource.ConfigPlanChecks {
@@ -98,42 +110,41 @@ func empty() resource.ConfigPlanChecks {
 // lapsed and shown, performed again, brought back.
 func TestAccFence_stop(t *testing.T) {
 	t.Parallel()
-	needLab(t)
 
-	protocol.EachVersion(t, func(t *testing.T, version string) {
-		target := newTarget(t, version)
-		start := func() { acctest.Must(t, target.Hand.Power(context.Background(), stranger, "start")) }
+	acctest.EachVersion(t, func(t *testing.T, on *acctest.Target) {
+		target := newSite(t, on)
+		start := func() { acctest.Must(t, target.Hand.Power(context.Background(), target.vmid, "start")) }
 		updated := resource.ConfigPlanChecks{PreApply: []plancheck.PlanCheck{
 			plancheck.ExpectResourceAction(address, plancheck.ResourceActionUpdate),
 		}}
 		resource.Test(t, resource.TestCase{
 			ProtoV6ProviderFactories: acctest.Factories(),
 			Steps: []resource.TestStep{
-				{Config: fence(target, stop), ConfigStateChecks: []statecheck.StateCheck{is("state", "fenced")}},
-				{PreConfig: awaits(t, target, "stopped"), Config: fence(target, stop), ConfigPlanChecks: empty()},
-				{PreConfig: start, Config: fence(target, stop), ConfigPlanChecks: empty(), ConfigStateChecks: []statecheck.StateCheck{is("state", "lapsed")}},
+				{Config: target.stop(""), ConfigStateChecks: []statecheck.StateCheck{is("state", "fenced")}},
+				{PreConfig: awaits(t, target, "stopped"), Config: target.stop(""), ConfigPlanChecks: empty()},
+				{PreConfig: start, Config: target.stop(""), ConfigPlanChecks: empty(), ConfigStateChecks: []statecheck.StateCheck{is("state", "lapsed")}},
 				{
-					PreConfig: awaits(t, target, "running"), Config: fence(target, stop+"triggers = { reason = \"second\" }"),
+					PreConfig: awaits(t, target, "running"), Config: target.stop("triggers = { reason = \"second\" }"),
 					ConfigPlanChecks: updated, ConfigStateChecks: []statecheck.StateCheck{is("state", "fenced")},
 				},
 				{
-					PreConfig: start, Config: fence(target, stop+"triggers = { reason = \"second\" }\nrefence = true\nunfence_on_destroy = true"),
+					PreConfig: start, Config: target.stop("triggers = { reason = \"second\" }\nrefence = true\nunfence_on_destroy = true"),
 					ConfigPlanChecks: updated, ConfigStateChecks: []statecheck.StateCheck{is("state", "fenced")},
 				},
 			},
 		})
-		power(t, target.Hand, "running")
-	})
+		power(t, target.Hand, target.vmid, "running")
+	}, pvelab.Options{Speed: 200})
 }
 
 // TestAccFence_ha holds that a VM which HA starts again makes the fence lapse,
 // and that the plan shows it.
 func TestAccFence_ha(t *testing.T) {
 	t.Parallel()
-	needLab(t)
+	acctest.NeedLab(t, "HA would arm the watchdog of a node that others use")
 
 	protocol.EachVersion(t, func(t *testing.T, version string) {
-		target := newTarget(t, version)
+		target := newSite(t, acctest.New(t, pvelab.Options{Version: version, Speed: 200}))
 		request := func(method, path, state string) func() {
 			params := byhand.Params{"state": state}
 			if method == http.MethodPost {
@@ -145,13 +156,13 @@ func TestAccFence_ha(t *testing.T) {
 		resource.Test(t, resource.TestCase{
 			ProtoV6ProviderFactories: acctest.Factories(),
 			Steps: []resource.TestStep{
-				{Config: fence(target, stop), ConfigStateChecks: []statecheck.StateCheck{is("state", "fenced")}},
+				{Config: target.stop(""), ConfigStateChecks: []statecheck.StateCheck{is("state", "fenced")}},
 				{
 					PreConfig: func() {
 						request(http.MethodPut, "/cluster/ha/resources/vm:101", "started")()
-						power(t, target.Hand, "running")
+						power(t, target.Hand, target.vmid, "running")
 					},
-					Config: fence(target, stop), ConfigPlanChecks: empty(), ConfigStateChecks: []statecheck.StateCheck{is("state", "lapsed")},
+					Config: target.stop(""), ConfigPlanChecks: empty(), ConfigStateChecks: []statecheck.StateCheck{is("state", "lapsed")},
 				},
 			},
 		})
@@ -161,20 +172,19 @@ func TestAccFence_ha(t *testing.T) {
 // TestAccFence_links cuts a running VM off and takes its link up again.
 func TestAccFence_links(t *testing.T) {
 	t.Parallel()
-	needLab(t)
 
-	target := newTarget(t, "9.2")
+	target := newSite(t, acctest.New(t, pvelab.Options{Speed: 200}))
 	const net0 = "virtio=BC:24:11:00:00:01,bridge=vmbr0,firewall=1"
-	acctest.Must(t, target.Hand.Configure(context.Background(), stranger, byhand.Params{"net0": net0}))
+	acctest.Must(t, target.Hand.Configure(context.Background(), target.vmid, byhand.Params{"net0": net0}))
 	device := func(want string) {
 		t.Helper()
-		config, err := target.Hand.Config(context.Background(), stranger)
+		config, err := target.Hand.Config(context.Background(), target.vmid)
 		acctest.Must(t, err)
 		if config["net0"] != want {
 			t.Errorf("net0 is %s", config["net0"])
 		}
 	}
-	config := fence(target, "action = \"vm.link-down\"\nvmid = 101\nnics = [\"net0\"]\nunfence_on_destroy = true")
+	config := target.fence(fmt.Sprintf("action = \"vm.link-down\"\nvmid = %d\nnics = [\"net0\"]\nunfence_on_destroy = true", target.vmid))
 	resource.Test(t, resource.TestCase{
 		ProtoV6ProviderFactories: acctest.Factories(),
 		Steps: []resource.TestStep{
@@ -183,23 +193,23 @@ func TestAccFence_links(t *testing.T) {
 		},
 	})
 	device(net0)
-	power(t, target.Hand, "running")
+	power(t, target.Hand, target.vmid, "running")
 }
 
 // TestAccFence_node shuts a node down: it is unknown then, never fenced.
 func TestAccFence_node(t *testing.T) {
 	t.Parallel()
-	needLab(t)
+	acctest.NeedLab(t, "a node is shut down")
 
 	protocol.EachVersion(t, func(t *testing.T, version string) {
-		target := newTarget(t, version)
-		makeVM(t, target, 102, byhand.Params{"onboot": 1})
+		target := newSite(t, acctest.New(t, pvelab.Options{Version: version, Speed: 200}))
+		target.run(t, 102, byhand.Params{"onboot": 1})
 		resource.Test(t, resource.TestCase{
 			ProtoV6ProviderFactories: acctest.Factories(),
 			Steps: []resource.TestStep{
-				{Config: fence(target, `action = "node.stop-guests"`), ConfigStateChecks: []statecheck.StateCheck{is("state", "transient")}},
-				{Config: fence(target, `action = "node.shutdown"`), ConfigStateChecks: []statecheck.StateCheck{is("state", "unknown")}},
-				{Config: fence(target, `action = "node.shutdown"`), ConfigPlanChecks: empty()},
+				{Config: target.fence(`action = "node.stop-guests"`), ConfigStateChecks: []statecheck.StateCheck{is("state", "transient")}},
+				{Config: target.fence(`action = "node.shutdown"`), ConfigStateChecks: []statecheck.StateCheck{is("state", "unknown")}},
+				{Config: target.fence(`action = "node.shutdown"`), ConfigPlanChecks: empty()},
 			},
 		})
 	})
@@ -208,9 +218,8 @@ func TestAccFence_node(t *testing.T) {
 // TestAccFence_refused holds that a refusal says why and leaves the VM running.
 func TestAccFence_refused(t *testing.T) {
 	t.Parallel()
-	needLab(t)
 
-	target := newTarget(t, "9.2")
+	target := labSite(t, "a refusal that fails would stop all guests of a node", "9.2")
 	step := func(config, says string) resource.TestStep {
 		return resource.TestStep{Config: config, ExpectError: regexp.MustCompile(says)}
 	}
@@ -220,17 +229,17 @@ func TestAccFence_refused(t *testing.T) {
 	resource.Test(t, resource.TestCase{
 		ProtoV6ProviderFactories: acctest.Factories(),
 		Steps: []resource.TestStep{
-			step(fence(target, `action = "vm.stop"`), `vm.stop needs\s+vmid`),
-			step(fence(target, "action = \"node.stop-guests\"\nvmid = 101"), `never takes\s+vmid`),
+			step(target.fence(`action = "vm.stop"`), `vm.stop needs\s+vmid`),
+			step(target.fence("action = \"node.stop-guests\"\nvmid = 101"), `never takes\s+vmid`),
 			step(other("action = \"vm.stop\"\nvmid = 101\nnode = \"pve2\"\nforeign = true"), `fence_scope`),
 			step(other("action = \"vm.stop\"\nvmid = 101\nnode = \"pve2\""), `outside the\s+range`),
 			step(other("action = \"node.stop-guests\"\nnode = \"pve2\""), `foreign = true`),
 			step(target.Provider(`fence_scope = { nodes = ["pve1"] }`)+
 				"resource \"proxmox_fence_action\" \"test\" {\naction = \"node.stop-guests\"\nnode = \"pve1\"\nforeign = true\n}", `endpoint-not-on-node`),
-			step(fence(target, stop+"precondition = { replication = { job = \"101-0\" } }"), `no\s+replication\s+job`),
+			step(target.stop("precondition = { replication = { job = \"101-0\" } }"), `no\s+replication\s+job`),
 		},
 	})
-	power(t, target.Hand, "running")
+	power(t, target.Hand, target.vmid, "running")
 }
 
 // TestAccFence_halfway has a fence run out of time when it has begun: it is in
@@ -238,13 +247,12 @@ func TestAccFence_refused(t *testing.T) {
 // comes back in the end. A lapse is in every plan meanwhile.
 func TestAccFence_halfway(t *testing.T) {
 	t.Parallel()
-	needLab(t)
 
-	target := newTarget(t, "8.4")
+	target := labSite(t, "a task has to be held", "8.4")
 	ctx := context.Background()
 	workspace := target.Workspace(t)
-	const unfence = stop + "unfence_on_destroy = true\ntimeout = %q"
-	acctest.Must(t, workspace.Write(fence(target, fmt.Sprintf(unfence, "2s"))))
+	const unfence = "unfence_on_destroy = true\ntimeout = %q"
+	acctest.Must(t, workspace.Write(target.stop(fmt.Sprintf(unfence, "2s"))))
 	held, err := target.Lab.Faults().AddTask(pvelab.TaskFault{Type: "qmstop", Hold: true})
 	acctest.Must(t, err)
 	output, err := workspace.Apply(ctx)
@@ -255,9 +263,9 @@ func TestAccFence_halfway(t *testing.T) {
 		t.Error("a fence that failed is relied on")
 	}
 	target.Lab.Faults().Release(held)
-	power(t, target.Hand, "stopped")
+	power(t, target.Hand, target.vmid, "stopped")
 
-	acctest.Must(t, workspace.Write(fence(target, fmt.Sprintf(unfence, "1m"))))
+	acctest.Must(t, workspace.Write(target.stop(fmt.Sprintf(unfence, "1m"))))
 	before := target.Lab.Counters().Snapshot()
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	if starts := target.Lab.Counters().Snapshot().Sub(before).Requests["POST /nodes/{node}/qemu/{vmid}/status/start"]; starts != 0 {
@@ -273,5 +281,5 @@ func TestAccFence_halfway(t *testing.T) {
 	}
 	acctest.Must(t, target.Hand.Power(ctx, stranger, "stop"))
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
-	power(t, target.Hand, "running")
+	power(t, target.Hand, target.vmid, "running")
 }

@@ -183,12 +183,12 @@ func TestFenceHalfwayIsBroughtBack(t *testing.T) {
 			t.Errorf("kept is %q", got)
 		}
 		b.Faults().HangHA(false)
-		power(t, b.Hand, "stopped")
+		power(t, b.Hand, stranger, "stopped")
 		fence.In(b.next(t))
 		fence.State["timeout"] = "2m" // HA may stop the VM once more, and is asked again later.
 		fence.Forget(t)               // Nothing but that the state had another one.
 		ok(t, fence.Apply(t, nil))
-		power(t, b.Hand, "running")
+		power(t, b.Hand, stranger, "running")
 	})
 }
 

@@ -161,13 +161,15 @@ func TestAccVM_power(t *testing.T) {
 // or that is an error; a protected one is not even asked.
 func TestAccVM_hardStop(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "a guest has to be deaf to shutdowns")
+	target := acctest.New(t)
 	ctx := context.Background()
 	config := func(body string) string {
-		return target.Provider() + vmBlock("test", target, "acc-deaf", body)
+		return target.Provider() + vmBlock("test", target, "acc-deaf", "acpi = false\nagent = { enabled = false }\n"+body)
 	}
 	workspace, vm := applied(t, target, config(`stop = { shutdown_timeout = "5s", force = false }`))
-	target.Lab.Faults().IgnoreShutdown(vmidOf(vm), true)
+	if target.Lab != nil { // A real VM is deaf without ACPI and agent.
+		target.Lab.Faults().IgnoreShutdown(vmidOf(vm), true)
+	}
 	refuses(t, workspace, destroyArgs, "timeout")
 	apply(t, workspace, config("protection = true\nstop = { shutdown_timeout = \"5s\" }"))
 	refuses(t, workspace, destroyArgs, "protected", "apply that first")

@@ -17,9 +17,6 @@ import (
 func built(t *testing.T, target *acctest.Target, name, body string) string {
 	t.Helper()
 	facts := target.Facts(t)
-	template, err := target.Hand.Config(context.Background(), target.Template)
-	acctest.Must(t, err)
-	disk, _, _ := strings.Cut(template[facts.BootDisk], ",")
 
 	return target.Provider() + fmt.Sprintf(`
 resource "proxmox_vm" "test" {
@@ -36,7 +33,7 @@ resource "proxmox_vm" "test" {
   wait_for   = "agent"
   %s
 }
-`, name, target.Node, facts.Storage, disk, facts.SizeGiB+1, facts.Bridges[0], body)
+`, name, target.Node, facts.Storage, facts.Volume, facts.SizeGiB+1, facts.Bridges[0], body)
 }
 
 // TestAccVM_new makes a VM of a disk image, in few calls, changes it in place, imports it
@@ -151,18 +148,19 @@ func TestAccVM_newFaults(t *testing.T) {
 	}
 }
 
-// TestAccVM_diskFromImage adds a disk to a running VM, and kills the provider at each change:
+// TestAccVM_diskFromImageKilled adds a disk to a VM, and kills the provider at each change:
 // the disk is there once, or not at all.
 func TestAccVM_diskFromImageKilled(t *testing.T) {
 	if testing.Short() {
 		t.Skip("updates a VM for every change that an update makes")
 	}
 	t.Parallel()
-	target := acctest.OnlyLab(t, "it needs an image to import")
+	target := acctest.New(t)
+	facts := target.Facts(t)
 	config := func(disks string) string {
 		return plain(target, "acc-disk", `disks = { scsi0 = {}, `+disks+` }`)
 	}
-	const disk = `scsi1 = { import_from = "local:import/debian-13-genericcloud-amd64.qcow2", size_gib = 4, storage = "local-lvm", on_removal = "destroy" }`
+	disk := fmt.Sprintf(`scsi1 = { import_from = %q, size_gib = %d, storage = "local-lvm", on_removal = "destroy" }`, facts.Volume, facts.SizeGiB+1)
 	workspace, vm := applied(t, target, config(""))
 	before := len(volumes(t, target))
 	for skip, more := 0, true; more; skip++ {
