@@ -1,14 +1,16 @@
 package acctest
 
 import (
-	"context"
+	"errors"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
+	"time"
 )
 
 // server has the files of all tests of this process, each test's in a folder of its own.
@@ -34,10 +36,8 @@ func (target *Target) Serve(t *testing.T, files map[string]string) string {
 	if server.files == nil {
 		_, port, err := net.SplitHostPort(address)
 		must(t, err)
-		listener, err := (&net.ListenConfig{}).Listen(context.Background(), "tcp", ":"+port)
-		must(t, err)
 		// It ends with the process.
-		of := httptest.Server{Listener: listener, Config: &http.Server{Handler: http.HandlerFunc(answer)}} //nolint:gosec // A test's own.
+		of := httptest.Server{Listener: listen(t, port), Config: &http.Server{Handler: http.HandlerFunc(answer)}} //nolint:gosec // A test's own.
 		of.Start()
 		server.files = map[string]string{}
 		if server.url = "http://" + address; port == "0" {
@@ -50,6 +50,18 @@ func (target *Target) Serve(t *testing.T, files map[string]string) string {
 	}
 
 	return server.url + folder
+}
+
+// listen waits for a port: the tests of another package keep it until they end.
+func listen(t *testing.T, port string) net.Listener {
+	t.Helper()
+	for begun := time.Now(); ; time.Sleep(time.Second) {
+		listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", ":"+port)
+		if !errors.Is(err, syscall.EADDRINUSE) || time.Since(begun) > 30*time.Minute {
+			must(t, err)
+			return listener
+		}
+	}
 }
 
 func answer(w http.ResponseWriter, r *http.Request) {

@@ -67,8 +67,7 @@ func byHand(t *testing.T, target *acctest.Target, vmid int, changes byhand.Param
 	acctest.Must(t, target.Hand.Call(context.Background(), http.MethodPut, path, changes, nil))
 }
 
-// containers are the ids of the containers on the test's node, as far as they are
-// the test's.
+// containers are the ids of the test's containers.
 func containers(t *testing.T, target *acctest.Target) []int {
 	t.Helper()
 	listed, err := target.Hand.LiveGuests(context.Background())

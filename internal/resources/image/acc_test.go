@@ -85,7 +85,7 @@ func (b *bench) wantFiles(want ...string) {
 	var listed []struct {
 		VolID string `json:"volid"`
 	}
-	acctest.Must(b.T, b.Hand.Call(context.Background(), http.MethodGet, "/nodes/"+b.Node+"/storage/local/content", nil, &listed))
+	acctest.Must(b.T, b.Hand.List(context.Background(), "/nodes/"+b.Node+"/storage/local/content", nil, &listed))
 	var found []string
 	for _, each := range listed {
 		if _, name, _ := strings.Cut(each.VolID, "/"); strings.HasPrefix(name, b.name) {
