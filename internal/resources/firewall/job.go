@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
@@ -59,12 +58,8 @@ type current struct {
 	comment string
 }
 
-const (
-	// tries bounds how often a job begins anew.
-	tries     = 20
-	firstWait = 50 * time.Millisecond
-	longWait  = 2 * time.Second
-)
+// tries bounds how often a job begins anew.
+const tries = 20
 
 // errMoved says that the rules are not as they were left.
 var errMoved = errors.New("somebody else changes the rules at the same time, or PVE keeps them otherwise than they were written")
@@ -76,19 +71,12 @@ func (j *job) run(ctx context.Context) error {
 		return err
 	}
 	defer release()
-	wait := firstWait
-	for attempt := 1; ; attempt++ {
+	attempts := 0
+	return j.client.Retry(ctx, func() (bool, error) {
+		attempts++
 		err := sequence(ctx, j.once, j.writeComments)
-		if err == nil || !again(err) || attempt == tries {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("%w: %w", ctx.Err(), err)
-		case <-time.After(wait):
-		}
-		wait = min(2*wait, longWait)
-	}
+		return err != nil && again(err) && attempts < tries, err
+	})
 }
 
 // again reports whether an error means to look at the firewall and go on.
