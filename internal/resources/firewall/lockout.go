@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox"
@@ -152,16 +151,11 @@ func (a approach) ports(list string) likelihood {
 	}
 	best := never
 	for _, item := range strings.Split(list, ",") {
-		low, high, isRange := strings.Cut(item, ":")
-		if !isRange {
-			high = low
-		}
-		first, err := strconv.Atoi(low)
-		last, err2 := strconv.Atoi(high)
+		first, last, numeric := portRange(item)
 		switch {
-		case err == nil && err2 == nil && first <= a.port && a.port <= last, item == a.service && item != "":
+		case numeric && first <= a.port && a.port <= last, item == a.service && item != "":
 			return surely
-		case err != nil || err2 != nil:
+		case !numeric:
 			best = perhaps
 		}
 	}

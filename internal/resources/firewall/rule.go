@@ -239,22 +239,17 @@ const (
 func checkPorts(list string) string {
 	count := 0
 	for _, item := range strings.Split(list, ",") {
-		low, high, isRange := strings.Cut(item, ":")
-		if !isRange {
-			high = low
-		}
-		first, err := strconv.Atoi(low)
-		last, err2 := strconv.Atoi(high)
+		first, last, numeric := portRange(item)
 		switch {
-		case err != nil && !isRange && regexp.MustCompile(`^[a-z][a-z0-9_.+-]*$`).MatchString(item):
+		case !numeric && regexp.MustCompile(`^[a-z][a-z0-9_.+-]*$`).MatchString(item):
 			continue
-		case err != nil || err2 != nil || first < 0 || last > highestPort:
+		case !numeric || first < 0 || last > highestPort:
 			return fmt.Sprintf("%q is neither a port, nor a range such as 8000:8080, nor the name of a service", item)
 		case first > last:
 			return fmt.Sprintf("%q is backwards", item)
 		}
 		count++
-		if isRange {
+		if strings.Contains(item, ":") {
 			count++
 		}
 	}
@@ -262,6 +257,17 @@ func checkPorts(list string) string {
 		return "holds more than 15 numbers; a range counts as two"
 	}
 	return ""
+}
+
+// portRange reads "8000:8080", or one port as a range of its own.
+func portRange(item string) (first, last int, numeric bool) {
+	low, high, isRange := strings.Cut(item, ":")
+	if !isRange {
+		high = low
+	}
+	first, err := strconv.Atoi(low)
+	last, err2 := strconv.Atoi(high)
+	return first, last, err == nil && err2 == nil
 }
 
 // checkEnd checks one end of the traffic.
