@@ -5,28 +5,24 @@ import (
 	"sync"
 
 	"github.com/hashicorp/terraform-plugin-framework/action"
-	"github.com/hashicorp/terraform-plugin-framework/diag"
-
-	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// ActionBase is embedded by every action: it keeps what the provider's Configure
-// handed over.
+// ActionBase is embedded by every action.
 type ActionBase struct {
-	// Data is nil until the provider is configured.
-	Data *ProviderData
+	base
+	// Name is that of its type, without the provider's before it.
+	Name string
+}
+
+// Metadata names the action.
+func (b *ActionBase) Metadata(_ context.Context, req action.MetadataRequest, resp *action.MetadataResponse) {
+	resp.TypeName = req.ProviderTypeName + "_" + b.Name
 }
 
 // Configure keeps the provider's data.
 func (b *ActionBase) Configure(_ context.Context, req action.ConfigureRequest, resp *action.ConfigureResponse) {
 	b.Data = providerData(req.ProviderData, &resp.Diagnostics)
 }
-
-// Ready reports whether the cluster can be asked, see [ResourceBase.Ready].
-func (b *ActionBase) Ready() bool { return b.Data != nil && b.Data.Client != nil }
-
-// Client returns the client, or nil and an error that says why there is none.
-func (b *ActionBase) Client(diags *diag.Diagnostics) *proxmox.Client { return b.Data.client(diags) }
 
 // Progress tells the CLI what an action is at. Several guests may be worked on at
 // the same time: the lines come one after another.

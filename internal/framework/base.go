@@ -10,11 +10,50 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// ResourceBase is embedded by every resource: it keeps what the provider's
-// Configure handed over.
-type ResourceBase struct {
+// base keeps what the provider's Configure handed over.
+type base struct {
 	// Data is nil until the provider is configured.
 	Data *ProviderData
+}
+
+// Ready reports whether the cluster can be asked. In a plan it may not be, as
+// long as the provider's own configuration is unknown: what is checked at plan
+// is then left to apply.
+func (b *base) Ready() bool { return b.Data != nil && b.Data.Client != nil }
+
+// Client returns the client, or nil and an error that says why there is none.
+func (b *base) Client(diags *diag.Diagnostics) *proxmox.Client { return b.Data.client(diags) }
+
+// WithReadTimeout bounds what only reads, such as a plan or an import, by the provider's
+// timeout, if the cluster can be asked at all. Call cancel when it has ended.
+func (b *base) WithReadTimeout(ctx context.Context) (bounded context.Context, cancel context.CancelFunc) {
+	if !b.Ready() {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeout(ctx, b.Data.Timeouts.Read)
+}
+
+// Importable is a resource that checks its plans, and is imported by id or by identity.
+type Importable interface {
+	resource.ResourceWithConfigure
+	resource.ResourceWithModifyPlan
+	resource.ResourceWithImportState
+	resource.ResourceWithIdentity
+}
+
+// ResourceBase is embedded by every resource.
+type ResourceBase struct {
+	base
+	// Name is that of its type, without the provider's before it.
+	Name string
+	// MutableIdentity is set where the identity may change while the resource stays.
+	MutableIdentity bool
+}
+
+// Metadata names the resource.
+func (b *ResourceBase) Metadata(_ context.Context, req resource.MetadataRequest, resp *resource.MetadataResponse) {
+	resp.TypeName = req.ProviderTypeName + "_" + b.Name
+	resp.ResourceBehavior.MutableIdentity = b.MutableIdentity
 }
 
 // Configure keeps the provider's data. Terraform calls it without data before
@@ -23,34 +62,22 @@ func (b *ResourceBase) Configure(_ context.Context, req resource.ConfigureReques
 	b.Data = providerData(req.ProviderData, &resp.Diagnostics)
 }
 
-// Ready reports whether the cluster can be asked. In a plan it may not be, as
-// long as the provider's own configuration is unknown: what is checked at plan
-// is then left to apply.
-func (b *ResourceBase) Ready() bool {
-	return b.Data != nil && b.Data.Client != nil
-}
-
-// Client returns the client, or nil and an error that says why there is none.
-func (b *ResourceBase) Client(diags *diag.Diagnostics) *proxmox.Client {
-	return b.Data.client(diags)
-}
-
-// DataSourceBase is embedded by every data source: it keeps what the
-// provider's Configure handed over.
+// DataSourceBase is embedded by every data source.
 type DataSourceBase struct {
-	// Data is nil until the provider is configured.
-	Data *ProviderData
+	base
+	// Name is that of its type, without the provider's before it.
+	Name string
+}
+
+// Metadata names the data source.
+func (b *DataSourceBase) Metadata(_ context.Context, req datasource.MetadataRequest, resp *datasource.MetadataResponse) {
+	resp.TypeName = req.ProviderTypeName + "_" + b.Name
 }
 
 // Configure keeps the provider's data. Terraform calls it without data before
 // the provider is configured, to validate.
 func (b *DataSourceBase) Configure(_ context.Context, req datasource.ConfigureRequest, resp *datasource.ConfigureResponse) {
 	b.Data = providerData(req.ProviderData, &resp.Diagnostics)
-}
-
-// Client returns the client, or nil and an error that says why there is none.
-func (b *DataSourceBase) Client(diags *diag.Diagnostics) *proxmox.Client {
-	return b.Data.client(diags)
 }
 
 func providerData(handed any, diags *diag.Diagnostics) *ProviderData {
@@ -62,10 +89,4 @@ func providerData(handed any, diags *diag.Diagnostics) *ProviderData {
 		diags.AddError("Unexpected provider data", "Configure handed over another type than *framework.ProviderData. This is a bug in the provider.")
 	}
 	return data
-}
-
-// WithReadTimeout bounds a read by the provider's timeout. Call cancel when it
-// has ended.
-func (b *DataSourceBase) WithReadTimeout(ctx context.Context) (bounded context.Context, cancel context.CancelFunc) {
-	return context.WithTimeout(ctx, b.Data.Timeouts.Read)
 }

@@ -3,23 +3,22 @@ package framework
 import (
 	"context"
 
-	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/ephemeral"
-
-	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// EphemeralBase is embedded by every ephemeral resource: it keeps what the provider's
-// Configure handed over.
+// EphemeralBase is embedded by every ephemeral resource.
 type EphemeralBase struct {
-	// Data is nil until the provider is configured.
-	Data *ProviderData
+	base
+	// Name is that of its type, without the provider's before it.
+	Name string
+}
+
+// Metadata names the ephemeral resource.
+func (b *EphemeralBase) Metadata(_ context.Context, req ephemeral.MetadataRequest, resp *ephemeral.MetadataResponse) {
+	resp.TypeName = req.ProviderTypeName + "_" + b.Name
 }
 
 // Configure keeps the provider's data.
 func (b *EphemeralBase) Configure(_ context.Context, req ephemeral.ConfigureRequest, resp *ephemeral.ConfigureResponse) {
 	b.Data = providerData(req.ProviderData, &resp.Diagnostics)
 }
-
-// Client returns the client, or nil and an error that says why there is none.
-func (b *EphemeralBase) Client(diags *diag.Diagnostics) *proxmox.Client { return b.Data.client(diags) }

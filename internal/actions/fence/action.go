@@ -27,11 +27,8 @@ var (
 )
 
 // New returns the action.
-func New() action.Action { return &fenceAction{} }
-
-// Metadata names the action.
-func (a *fenceAction) Metadata(_ context.Context, req action.MetadataRequest, resp *action.MetadataResponse) {
-	resp.TypeName = req.ProviderTypeName + "_fence"
+func New() action.Action {
+	return &fenceAction{framework.ActionBase{Name: "fence"}}
 }
 
 // Schema describes the action.

@@ -36,8 +36,8 @@ type guestAction struct {
 
 // work is what tells the actions apart.
 type work struct {
-	// name follows the provider's in the action's own, verb says what it does to a guest.
-	name, verb, doc string
+	// verb says what it does to a guest.
+	verb, doc string
 	// timeout is how long it may take unless it is told.
 	timeout    string
 	attributes map[string]schema.Attribute
@@ -46,11 +46,6 @@ type work struct {
 	// check refuses what cannot be. It may be nil.
 	check func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, diags *diag.Diagnostics)
 	run   func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, say func(string)) error
-}
-
-// Metadata names the action.
-func (a *guestAction) Metadata(_ context.Context, req action.MetadataRequest, resp *action.MetadataResponse) {
-	resp.TypeName = req.ProviderTypeName + "_" + a.name
 }
 
 // Schema describes the action.
@@ -104,7 +99,7 @@ func (a *guestAction) ModifyPlan(ctx context.Context, req action.ModifyPlanReque
 			fmt.Sprintf("The provider owns no guests outside its vmid_range, %s.", a.Data.VMIDRange))
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, a.Data.Timeouts.Read)
+	ctx, cancel := a.WithReadTimeout(ctx)
 	defer cancel()
 	found, err := lifecycle.Find(ctx, a.Data.Client, id, text(ctx, req.Config, "uid"))
 	if proxmox.HasStanding(err, proxmox.Gone) {

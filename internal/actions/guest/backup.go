@@ -22,13 +22,15 @@ import (
 )
 
 // NewBackup returns proxmox_backup.
-func NewBackup() action.Action { return &guestAction{work: backup} }
+func NewBackup() action.Action {
+	return &guestAction{framework.ActionBase{Name: "backup"}, backup}
+}
 
 // periods are the options of PVE's retention, by the attribute.
 var periods = []string{"last", "hourly", "daily", "weekly", "monthly", "yearly"}
 
 var backup = &work{
-	name: "backup", verb: "back up", timeout: "4h",
+	verb: "back up", timeout: "4h",
 	doc: "Backs up a VM or a container now, and tells how far it has come and where the backup is. `restore_from` of `proxmox_vm` and `proxmox_container` makes a guest of it. " +
 		"Backups of the same node wait for each other.",
 	attributes: map[string]schema.Attribute{

@@ -18,10 +18,12 @@ import (
 )
 
 // NewMigrate returns proxmox_migrate.
-func NewMigrate() action.Action { return &guestAction{work: migrate} }
+func NewMigrate() action.Action {
+	return &guestAction{framework.ActionBase{Name: "migrate"}, migrate}
+}
 
 var migrate = &work{
-	name: "migrate", verb: "migrate", timeout: "1h",
+	verb: "migrate", timeout: "1h",
 	doc: "Migrates a VM or a container to another node now. A VM that runs goes on running; a container is shut down, moved, and started there. " +
 		"A resource that names another `node` brings the guest back at the next apply: list both in its `allowed_nodes`.",
 	attributes: map[string]schema.Attribute{

@@ -18,10 +18,12 @@ import (
 )
 
 // NewRollback returns proxmox_rollback.
-func NewRollback() action.Action { return &guestAction{work: rollback} }
+func NewRollback() action.Action {
+	return &guestAction{framework.ActionBase{Name: "rollback"}, rollback}
+}
 
 var rollback = &work{
-	name: "rollback", verb: "roll back", timeout: "30m",
+	verb: "roll back", timeout: "30m",
 	doc: "Brings a VM or a container back to a snapshot, its disks and its configuration: **what was written since is lost**. PVE stops a guest that runs; it is started again afterwards, " +
 		"and goes on where it was if the snapshot holds its memory. What the rollback changes of the guest's settings shows in the next plan.",
 	attributes: map[string]schema.Attribute{

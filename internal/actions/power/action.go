@@ -34,8 +34,6 @@ var (
 
 // kind is what tells the two actions apart.
 type kind struct {
-	// name follows the provider's in the action's own.
-	name string
 	// guest is the word for the guest.
 	guest string
 	docs  map[string]string
@@ -52,11 +50,6 @@ type Command struct {
 	ShutdownTimeout types.String `tfsdk:"shutdown_timeout"`
 	ForceStop       types.Bool   `tfsdk:"force_stop"`
 	Timeout         types.String `tfsdk:"timeout"`
-}
-
-// Metadata names the action.
-func (a *powerAction) Metadata(_ context.Context, req action.MetadataRequest, resp *action.MetadataResponse) {
-	resp.TypeName = req.ProviderTypeName + a.name
 }
 
 // Schema describes the action.

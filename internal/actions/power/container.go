@@ -3,14 +3,17 @@ package power
 import (
 	"github.com/hashicorp/terraform-plugin-framework/action"
 
+	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/lifecycle"
 )
 
 // NewContainer returns the action for containers. Fencing reaches none of others.
-func NewContainer() action.Action { return &powerAction{kind: container} }
+func NewContainer() action.Action {
+	return &powerAction{framework.ActionBase{Name: "container_power"}, container}
+}
 
 var container = &kind{
-	name: "_container_power", guest: "container", command: lifecycle.CommandContainer,
+	guest: "container", command: lifecycle.CommandContainer,
 	docs: map[string]string{
 		"": "Starts, stops, shuts down or reboots a container that the provider owns, and waits until that shows. " +
 			"`pause` and `resume` are refused as *not yet*, since the call that Proxmox VE has for it is experimental and fails. " +

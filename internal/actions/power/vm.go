@@ -5,15 +5,18 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/action"
 
+	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/framework/fences"
 	"terraform-provider-proxmox/internal/lifecycle"
 )
 
 // NewVM returns the action for VMs.
-func NewVM() action.Action { return &powerAction{kind: vm} }
+func NewVM() action.Action {
+	return &powerAction{framework.ActionBase{Name: "vm_power"}, vm}
+}
 
 var vm = &kind{
-	name: "_vm_power", guest: "VM", foreign: true, command: lifecycle.Command,
+	guest: "VM", foreign: true, command: lifecycle.Command,
 	docs: map[string]string{
 		"": "Starts, stops, shuts down, reboots, pauses or resumes a VM, and waits until that shows. " +
 			"A VM that HA manages is started and stopped by its manager, which sets the requested state with it. " +

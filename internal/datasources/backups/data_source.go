@@ -25,7 +25,9 @@ type dataSource struct{ framework.DataSourceBase }
 var _ datasource.DataSourceWithConfigure = (*dataSource)(nil)
 
 // NewDataSource returns the data source proxmox_backups.
-func NewDataSource() datasource.DataSource { return &dataSource{} }
+func NewDataSource() datasource.DataSource {
+	return &dataSource{framework.DataSourceBase{Name: "backups"}}
+}
 
 // model is the configuration with what was found.
 type model struct {
@@ -45,11 +47,6 @@ type backup struct {
 	SizeBytes int64  `tfsdk:"size_bytes"`
 	Notes     string `tfsdk:"notes"`
 	Protected bool   `tfsdk:"protected"`
-}
-
-// Metadata names the data source.
-func (d *dataSource) Metadata(_ context.Context, req datasource.MetadataRequest, resp *datasource.MetadataResponse) {
-	resp.TypeName = req.ProviderTypeName + "_backups"
 }
 
 // Schema describes the data source.

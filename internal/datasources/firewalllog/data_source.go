@@ -14,25 +14,13 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-type dataSource struct {
-	framework.DataSourceBase
-}
+type dataSource struct{ framework.DataSourceBase }
 
 var _ datasource.DataSourceWithConfigure = (*dataSource)(nil)
 
 // NewDataSource returns the data source proxmox_firewall_log.
 func NewDataSource() datasource.DataSource {
-	return &dataSource{}
-}
-
-// Metadata names the data source.
-func (d *dataSource) Metadata(_ context.Context, req datasource.MetadataRequest, resp *datasource.MetadataResponse) {
-	resp.TypeName = req.ProviderTypeName + "_firewall_log"
-}
-
-// Schema describes the data source.
-func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
-	resp.Schema = logSchema()
+	return &dataSource{framework.DataSourceBase{Name: "firewall_log"}}
 }
 
 // Read reads the lines that are asked for.

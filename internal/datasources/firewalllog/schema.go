@@ -1,8 +1,11 @@
 package firewalllog
 
 import (
+	"context"
+
 	"github.com/hashicorp/terraform-plugin-framework-validators/int64validator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	"github.com/hashicorp/terraform-plugin-framework/datasource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
@@ -10,8 +13,9 @@ import (
 	"terraform-provider-proxmox/internal/framework"
 )
 
-func logSchema() schema.Schema {
-	return schema.Schema{
+// Schema describes the data source.
+func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
+	resp.Schema = schema.Schema{
 		MarkdownDescription: "Reads the firewall's log of a guest or a node: what rules and policies with a log level have logged, the oldest line first. " +
 			"A guest's needs VM.Console on it, a node's Sys.Syslog.",
 		Attributes: map[string]schema.Attribute{

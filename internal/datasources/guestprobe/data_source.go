@@ -16,14 +16,14 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-type dataSource struct {
-	framework.DataSourceBase
-}
+type dataSource struct{ framework.DataSourceBase }
 
 var _ datasource.DataSourceWithConfigure = (*dataSource)(nil)
 
 // NewDataSource returns the data source proxmox_guest_probe.
-func NewDataSource() datasource.DataSource { return &dataSource{} }
+func NewDataSource() datasource.DataSource {
+	return &dataSource{framework.DataSourceBase{Name: "guest_probe"}}
+}
 
 // model is what is asked for and what was found.
 type model struct {
@@ -37,11 +37,6 @@ type model struct {
 }
 
 const defaultTimeout = 30 * time.Second
-
-// Metadata names the data source.
-func (d *dataSource) Metadata(_ context.Context, req datasource.MetadataRequest, resp *datasource.MetadataResponse) {
-	resp.TypeName = req.ProviderTypeName + "_guest_probe"
-}
 
 // Schema describes the data source.
 func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {

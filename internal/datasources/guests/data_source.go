@@ -14,23 +14,13 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-type dataSource struct {
-	framework.DataSourceBase
-}
+type dataSource struct{ framework.DataSourceBase }
 
 var _ datasource.DataSourceWithConfigure = (*dataSource)(nil)
 
 // NewDataSource returns the data source proxmox_guests.
-func NewDataSource() datasource.DataSource { return &dataSource{} }
-
-// Metadata names the data source.
-func (d *dataSource) Metadata(_ context.Context, req datasource.MetadataRequest, resp *datasource.MetadataResponse) {
-	resp.TypeName = req.ProviderTypeName + "_guests"
-}
-
-// Schema describes the data source.
-func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
-	resp.Schema = guestsSchema()
+func NewDataSource() datasource.DataSource {
+	return &dataSource{framework.DataSourceBase{Name: "guests"}}
 }
 
 // Read lists the guests that are asked for.

@@ -1,8 +1,11 @@
 package guests
 
 import (
+	"context"
+
 	"github.com/hashicorp/terraform-plugin-framework-validators/listvalidator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	"github.com/hashicorp/terraform-plugin-framework/datasource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -10,8 +13,9 @@ import (
 	"terraform-provider-proxmox/internal/framework"
 )
 
-func guestsSchema() schema.Schema {
-	return schema.Schema{
+// Schema describes the data source.
+func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
+	resp.Schema = schema.Schema{
 		MarkdownDescription: "The VMs and containers that the token may read (VM.Audit), whoever owns them, or the templates. " +
 			"Names, power and which are templates are what the nodes last told the cluster, up to ten seconds old.",
 		Attributes: map[string]schema.Attribute{

@@ -15,14 +15,14 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-type dataSource struct {
-	framework.DataSourceBase
-}
+type dataSource struct{ framework.DataSourceBase }
 
 var _ datasource.DataSourceWithConfigure = (*dataSource)(nil)
 
 // NewDataSource returns the data source proxmox_ha.
-func NewDataSource() datasource.DataSource { return &dataSource{} }
+func NewDataSource() datasource.DataSource {
+	return &dataSource{framework.DataSourceBase{Name: "ha"}}
+}
 
 // model is what the HA manager tells.
 type model struct {
@@ -38,11 +38,6 @@ type guest struct {
 	Node      string `tfsdk:"node"`
 	Requested string `tfsdk:"requested_state"`
 	State     string `tfsdk:"state"`
-}
-
-// Metadata names the data source.
-func (d *dataSource) Metadata(_ context.Context, req datasource.MetadataRequest, resp *datasource.MetadataResponse) {
-	resp.TypeName = req.ProviderTypeName + "_ha"
 }
 
 // Schema describes the data source.

@@ -9,25 +9,13 @@ import (
 	"terraform-provider-proxmox/internal/framework"
 )
 
-type listDataSource struct {
-	framework.DataSourceBase
-}
+type listDataSource struct{ framework.DataSourceBase }
 
 var _ datasource.DataSourceWithConfigure = (*listDataSource)(nil)
 
 // NewListDataSource returns the data source proxmox_nodes.
 func NewListDataSource() datasource.DataSource {
-	return &listDataSource{}
-}
-
-// Metadata names the data source.
-func (d *listDataSource) Metadata(_ context.Context, req datasource.MetadataRequest, resp *datasource.MetadataResponse) {
-	resp.TypeName = req.ProviderTypeName + "_nodes"
-}
-
-// Schema describes the data source.
-func (d *listDataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
-	resp.Schema = nodesSchema()
+	return &listDataSource{framework.DataSourceBase{Name: "nodes"}}
 }
 
 // Read reads all nodes.

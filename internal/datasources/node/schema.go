@@ -1,8 +1,10 @@
 package node
 
 import (
+	"context"
 	"maps"
 
+	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	"github.com/hashicorp/terraform-plugin-framework/datasource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -10,22 +12,24 @@ import (
 	"terraform-provider-proxmox/internal/framework"
 )
 
-func nodeSchema() schema.Schema {
+// Schema describes the data source.
+func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	attributes := nodeAttributes()
 	attributes["name"] = schema.StringAttribute{
 		Required: true, Validators: []validator.String{framework.NodeName()},
 		MarkdownDescription: "The node's name.",
 	}
-	return schema.Schema{
+	resp.Schema = schema.Schema{
 		MarkdownDescription: "Reads one node of the cluster: whether it is up, its version, and the bridges and storages that guests can use on it.",
 		Attributes:          attributes,
 	}
 }
 
-func nodesSchema() schema.Schema {
+// Schema describes the data source.
+func (d *listDataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	attributes := nodeAttributes()
 	attributes["name"] = schema.StringAttribute{Computed: true, MarkdownDescription: "The node's name."}
-	return schema.Schema{
+	resp.Schema = schema.Schema{
 		MarkdownDescription: "Reads all nodes of the cluster. A node that does not answer is listed all the same, with what is known of it.",
 		Attributes: map[string]schema.Attribute{
 			"nodes": schema.MapNestedAttribute{

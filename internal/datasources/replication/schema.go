@@ -1,6 +1,9 @@
 package replication
 
 import (
+	"context"
+
+	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	"github.com/hashicorp/terraform-plugin-framework/datasource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -8,8 +11,9 @@ import (
 	"terraform-provider-proxmox/internal/framework"
 )
 
-func replicationSchema() schema.Schema {
-	return schema.Schema{
+// Schema describes the data source.
+func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
+	resp.Schema = schema.Schema{
 		MarkdownDescription: "Storage replication jobs, which copy guests' volumes to other nodes of the cluster, and whether their replicas can be relied on. " +
 			"The lag is that of the last sync, not of the data. Jobs of guests that the token may not read (VM.Audit) are left out.",
 		Attributes: map[string]schema.Attribute{

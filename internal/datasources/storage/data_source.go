@@ -13,25 +13,13 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-type dataSource struct {
-	framework.DataSourceBase
-}
+type dataSource struct{ framework.DataSourceBase }
 
 var _ datasource.DataSourceWithConfigure = (*dataSource)(nil)
 
 // NewDataSource returns the data source proxmox_storage.
 func NewDataSource() datasource.DataSource {
-	return &dataSource{}
-}
-
-// Metadata names the data source.
-func (d *dataSource) Metadata(_ context.Context, req datasource.MetadataRequest, resp *datasource.MetadataResponse) {
-	resp.TypeName = req.ProviderTypeName + "_storage"
-}
-
-// Schema describes the data source.
-func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
-	resp.Schema = storageSchema()
+	return &dataSource{framework.DataSourceBase{Name: "storage"}}
 }
 
 // Read reads the storage and what is on it.

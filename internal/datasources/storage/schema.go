@@ -1,7 +1,10 @@
 package storage
 
 import (
+	"context"
+
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	"github.com/hashicorp/terraform-plugin-framework/datasource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -12,8 +15,9 @@ import (
 // contents are PVE's kinds of content (its format pve-storage-content).
 var contents = []string{"images", "rootdir", "iso", "vztmpl", "backup", "snippets", "import"}
 
-func storageSchema() schema.Schema {
-	return schema.Schema{
+// Schema describes the data source.
+func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
+	resp.Schema = schema.Schema{
 		MarkdownDescription: "Reads a storage as one node sees it: what it may hold, how much room there is, and what is on it.",
 		Attributes: map[string]schema.Attribute{
 			"name": schema.StringAttribute{

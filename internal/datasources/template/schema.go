@@ -1,8 +1,11 @@
 package template
 
 import (
+	"context"
+
 	"github.com/hashicorp/terraform-plugin-framework-validators/int64validator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	"github.com/hashicorp/terraform-plugin-framework/datasource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
@@ -11,8 +14,9 @@ import (
 	"terraform-provider-proxmox/internal/framework"
 )
 
-func templateSchema() schema.Schema {
-	return schema.Schema{
+// Schema describes the data source.
+func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
+	resp.Schema = schema.Schema{
 		MarkdownDescription: "Finds a VM template by its id, its name or its tags. It fails when there is none, when there are several and not `most_recent` is asked for, " +
 			"and when what it finds is no template.",
 		Attributes: map[string]schema.Attribute{

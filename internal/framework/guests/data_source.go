@@ -32,11 +32,8 @@ type DataSource struct {
 var _ datasource.DataSourceWithConfigValidators = (*DataSource)(nil)
 
 // NewDataSource returns the data source of a kind.
-func NewDataSource(k *Kind) *DataSource { return &DataSource{kind: k, table: k.Table.Effective()} }
-
-// Metadata names the data source.
-func (d *DataSource) Metadata(_ context.Context, req datasource.MetadataRequest, resp *datasource.MetadataResponse) {
-	resp.TypeName = req.ProviderTypeName + "_" + strings.ToLower(d.kind.String())
+func NewDataSource(k *Kind) *DataSource {
+	return &DataSource{framework.DataSourceBase{Name: strings.ToLower(k.String())}, k, k.Table.Effective()}
 }
 
 // Schema describes the data source: the settings of the resource's table, and what is

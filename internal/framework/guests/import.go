@@ -32,7 +32,7 @@ func (r *Resource) Import(ctx context.Context, req resource.ImportStateRequest, 
 	if client == nil || !r.Data.RequireVMIDRange(&resp.Diagnostics) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.Data.Timeouts.Read)
+	ctx, cancel := r.WithReadTimeout(ctx)
 	defer cancel()
 	id := req.ID
 	var uid types.String

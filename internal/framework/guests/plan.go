@@ -47,15 +47,6 @@ type Draft struct {
 	sameTags bool
 }
 
-// WithPlanTimeout bounds a plan: a cluster that does not answer stops it, and does not
-// hold it up. Call cancel when it has ended.
-func (r *Resource) WithPlanTimeout(ctx context.Context) (bounded context.Context, cancel context.CancelFunc) {
-	if !r.Ready() {
-		return context.WithCancel(ctx)
-	}
-	return context.WithTimeout(ctx, r.Data.Timeouts.Read)
-}
-
 // BeginPlan begins with what is configured and what there is. It returns nil after an
 // error, and where the guest is to be destroyed, which it checks.
 func (r *Resource) BeginPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) *Draft {

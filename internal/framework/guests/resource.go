@@ -20,11 +20,10 @@ type Resource struct {
 	Kind *Kind
 }
 
-// Metadata names the resource's type.
-func (r *Resource) Metadata(_ context.Context, req resource.MetadataRequest, resp *resource.MetadataResponse) {
-	resp.TypeName = req.ProviderTypeName + "_" + strings.ToLower(r.Kind.String())
+// NewResource returns the resource of that name, for guests that can be adopted.
+func NewResource(name string, k *Kind) Resource {
 	// An adopted guest has no uid until the apply that writes its marker.
-	resp.ResourceBehavior.MutableIdentity = true
+	return Resource{framework.ResourceBase{Name: name, MutableIdentity: true}, k}
 }
 
 // IdentitySchema describes what identifies the guest: never its node or its

@@ -25,12 +25,7 @@ type DataSource struct {
 
 // NewDataSource returns the data source of a kind.
 func NewDataSource(k *Kind) *DataSource {
-	return &DataSource{kind: k, table: k.Settings.Effective()}
-}
-
-// Metadata names the data source.
-func (d *DataSource) Metadata(_ context.Context, req datasource.MetadataRequest, resp *datasource.MetadataResponse) {
-	resp.TypeName = req.ProviderTypeName + "_" + d.kind.Plural
+	return &DataSource{framework.DataSourceBase{Name: k.Plural}, k, k.Settings.Effective()}
 }
 
 // Schema describes the data source.

@@ -21,12 +21,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-var (
-	_ resource.ResourceWithConfigure   = (*Resource)(nil)
-	_ resource.ResourceWithModifyPlan  = (*Resource)(nil)
-	_ resource.ResourceWithImportState = (*Resource)(nil)
-	_ resource.ResourceWithIdentity    = (*Resource)(nil)
-)
+var _ framework.Importable = (*Resource)(nil)
 
 // Resource is the resource of a kind of objects.
 type Resource struct {
@@ -34,10 +29,8 @@ type Resource struct {
 	Kind *Kind
 }
 
-// Metadata names the resource's type.
-func (r *Resource) Metadata(_ context.Context, req resource.MetadataRequest, resp *resource.MetadataResponse) {
-	resp.TypeName = req.ProviderTypeName + "_" + r.Kind.Name
-}
+// NewResource returns the resource of a kind.
+func NewResource(k *Kind) *Resource { return &Resource{framework.ResourceBase{Name: k.Name}, k} }
 
 // Schema describes the resource.
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {

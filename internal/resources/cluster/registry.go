@@ -50,7 +50,7 @@ func Kinds() []*objects.Kind { return kinds }
 func Resources() []func() resource.Resource {
 	var all []func() resource.Resource
 	for _, kind := range kinds {
-		all = append(all, func() resource.Resource { return &objects.Resource{Kind: kind} })
+		all = append(all, func() resource.Resource { return objects.NewResource(kind) })
 	}
 	return all
 }
@@ -73,7 +73,7 @@ func ListResources() []func() list.ListResource {
 		if kind.IsAlways() {
 			continue // There is one, or one on each node.
 		}
-		all = append(all, func() list.ListResource { return &objects.List{Resource: objects.Resource{Kind: kind}} })
+		all = append(all, func() list.ListResource { return &objects.List{Resource: *objects.NewResource(kind)} })
 	}
 	return all
 }

@@ -24,12 +24,7 @@ var (
 type Resource struct{ framework.ResourceBase }
 
 // New returns the resource.
-func New() resource.Resource { return &Resource{} }
-
-// Metadata names the resource's type.
-func (r *Resource) Metadata(_ context.Context, req resource.MetadataRequest, resp *resource.MetadataResponse) {
-	resp.TypeName = req.ProviderTypeName + "_connection"
-}
+func New() resource.Resource { return &Resource{framework.ResourceBase{Name: "connection"}} }
 
 // ModifyPlan plans another look at a connection that is not ready.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
@@ -60,7 +55,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 // warnPool warns of a pool that nobody uses.
 func (r *Resource) warnPool(plan model, diags *diag.Diagnostics) {
 	pool := plan.Pool.ValueString()
-	if pool == "" || r.Data == nil || r.Data.Client == nil || r.Data.Defaults.Pool == pool {
+	if pool == "" || !r.Ready() || r.Data.Defaults.Pool == pool {
 		return
 	}
 	diags.AddAttributeWarning(path.Root("pool"), "The pool is not the provider's",

@@ -31,7 +31,7 @@ type containerDraft struct {
 // ModifyPlan decides what the plan holds, and checks everything that can be
 // known before anything is changed. A plan that changes nothing makes no call.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	ctx, cancel := r.WithPlanTimeout(ctx)
+	ctx, cancel := r.WithReadTimeout(ctx)
 	defer cancel()
 	begun := r.BeginPlan(ctx, req, resp)
 	if begun == nil {

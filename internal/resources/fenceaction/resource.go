@@ -32,12 +32,7 @@ const privateResumed = "resumed"
 type Resource struct{ framework.ResourceBase }
 
 // New returns the resource.
-func New() resource.Resource { return &Resource{} }
-
-// Metadata names the resource's type.
-func (r *Resource) Metadata(_ context.Context, req resource.MetadataRequest, resp *resource.MetadataResponse) {
-	resp.TypeName = req.ProviderTypeName + "_fence_action"
-}
+func New() resource.Resource { return &Resource{framework.ResourceBase{Name: "fence_action"}} }
 
 // ValidateConfig refuses attributes that do not fit the action.
 func (r *Resource) ValidateConfig(ctx context.Context, req resource.ValidateConfigRequest, resp *resource.ValidateConfigResponse) {
@@ -185,7 +180,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		return
 	}
 	fence := state.Fence(ctx, &resp.Diagnostics)
-	ctx, cancel := context.WithTimeout(ctx, r.Data.Timeouts.Read)
+	ctx, cancel := r.WithReadTimeout(ctx)
 	defer cancel()
 	proof, err := fencing.Prove(ctx, client, fence)
 	switch {

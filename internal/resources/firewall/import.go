@@ -31,7 +31,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 	if j.client == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.Data.Timeouts.Read)
+	ctx, cancel := r.WithReadTimeout(ctx)
 	defer cancel()
 	err = j.exists(ctx)
 	if err == nil && uid != "" && uid != j.guest.UID {

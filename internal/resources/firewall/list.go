@@ -18,7 +18,7 @@ var _ tflist.ListResourceWithConfigure = (*listResource)(nil)
 type listResource struct{ Resource }
 
 // NewList returns the list resource.
-func NewList() tflist.ListResource { return &listResource{} }
+func NewList() tflist.ListResource { return &listResource{*New()} }
 
 // listFilter is which firewalls are asked for.
 type listFilter struct {

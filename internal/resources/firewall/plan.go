@@ -50,7 +50,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if !d.changes() || !r.Ready() || !r.Data.RequireQuorum(ctx, d.diags) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.Data.Timeouts.Read)
+	ctx, cancel := r.WithReadTimeout(ctx)
 	defer cancel()
 	c := check{client: r.Data.Client, planned: d.wanted, state: d.before, want: want, diags: d.diags}
 	c.run(ctx, r.Data, d.state == nil)

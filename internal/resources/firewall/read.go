@@ -22,7 +22,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	if j == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.Data.Timeouts.Read)
+	ctx, cancel := r.WithReadTimeout(ctx)
 	defer cancel()
 
 	j.recall(ctx, req.Private)

@@ -17,24 +17,17 @@ import (
 )
 
 var (
-	_ resource.ResourceWithConfigure      = (*Resource)(nil)
+	_ framework.Importable                = (*Resource)(nil)
 	_ resource.ResourceWithValidateConfig = (*Resource)(nil)
-	_ resource.ResourceWithModifyPlan     = (*Resource)(nil)
-	_ resource.ResourceWithImportState    = (*Resource)(nil)
-	_ resource.ResourceWithIdentity       = (*Resource)(nil)
 )
 
 // Resource is proxmox_firewall.
 type Resource struct{ framework.ResourceBase }
 
 // New returns the resource.
-func New() *Resource { return &Resource{} }
-
-// Metadata names the resource's type.
-func (r *Resource) Metadata(_ context.Context, req resource.MetadataRequest, resp *resource.MetadataResponse) {
-	resp.TypeName = req.ProviderTypeName + "_firewall"
+func New() *Resource {
 	// Whose guest it is may show only when it is read.
-	resp.ResourceBehavior.MutableIdentity = true
+	return &Resource{framework.ResourceBase{Name: "firewall", MutableIdentity: true}}
 }
 
 // takeBackTime bounds the removal of a group that could not be filled.

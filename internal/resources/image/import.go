@@ -24,7 +24,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 	if client == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.Data.Timeouts.Read)
+	ctx, cancel := r.WithReadTimeout(ctx)
 	defer cancel()
 	node, volid := files.SplitID(req.ID)
 	if req.ID == "" {

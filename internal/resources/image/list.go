@@ -22,7 +22,7 @@ var _ tflist.ListResourceWithConfigure = (*listResource)(nil)
 type listResource struct{ Resource }
 
 // NewList returns the list resource.
-func NewList() tflist.ListResource { return &listResource{} }
+func NewList() tflist.ListResource { return &listResource{*New()} }
 
 // filter is which files are asked for.
 type filter struct {

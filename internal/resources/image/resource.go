@@ -20,24 +20,15 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-var (
-	_ resource.ResourceWithConfigure   = (*Resource)(nil)
-	_ resource.ResourceWithModifyPlan  = (*Resource)(nil)
-	_ resource.ResourceWithImportState = (*Resource)(nil)
-	_ resource.ResourceWithIdentity    = (*Resource)(nil)
-)
+var _ framework.Importable = (*Resource)(nil)
 
 // Resource is proxmox_image.
 type Resource struct{ framework.ResourceBase }
 
 // New returns the resource.
-func New() resource.Resource { return &Resource{} }
-
-// Metadata names the resource's type.
-func (r *Resource) Metadata(_ context.Context, req resource.MetadataRequest, resp *resource.MetadataResponse) {
-	resp.TypeName = req.ProviderTypeName + "_image"
+func New() *Resource {
 	// On a storage that nodes share another one may look after the file.
-	resp.ResourceBehavior.MutableIdentity = true
+	return &Resource{framework.ResourceBase{Name: "image", MutableIdentity: true}}
 }
 
 // Create loads the file. Until it is whole there is nothing to keep in mind: PVE removes

@@ -29,17 +29,12 @@ var (
 type Resource struct{ framework.ResourceBase }
 
 // New returns the resource.
-func New() resource.Resource { return &Resource{} }
+func New() resource.Resource { return &Resource{framework.ResourceBase{Name: "sdn_apply"}} }
 
 type model struct {
 	Triggers types.Dynamic  `tfsdk:"triggers"`
 	Applied  types.Bool     `tfsdk:"applied"`
 	Timeouts timeouts.Value `tfsdk:"timeouts"`
-}
-
-// Metadata names the resource's type.
-func (r *Resource) Metadata(_ context.Context, req resource.MetadataRequest, resp *resource.MetadataResponse) {
-	resp.TypeName = req.ProviderTypeName + "_sdn_apply"
 }
 
 // Schema describes the resource.

@@ -23,7 +23,7 @@ var _ tflist.ListResourceWithConfigure = (*listResource)(nil)
 type listResource struct{ Resource }
 
 // NewList returns the list resource.
-func NewList() tflist.ListResource { return &listResource{} }
+func NewList() tflist.ListResource { return &listResource{*New()} }
 
 // filter is which images are asked for.
 type filter struct {

@@ -13,24 +13,15 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-var (
-	_ resource.ResourceWithConfigure   = (*Resource)(nil)
-	_ resource.ResourceWithModifyPlan  = (*Resource)(nil)
-	_ resource.ResourceWithImportState = (*Resource)(nil)
-	_ resource.ResourceWithIdentity    = (*Resource)(nil)
-)
+var _ framework.Importable = (*Resource)(nil)
 
 // Resource is proxmox_seed_iso.
 type Resource struct{ framework.ResourceBase }
 
 // New returns the resource.
-func New() resource.Resource { return &Resource{} }
-
-// Metadata names the resource's type.
-func (r *Resource) Metadata(_ context.Context, req resource.MetadataRequest, resp *resource.MetadataResponse) {
-	resp.TypeName = req.ProviderTypeName + "_seed_iso"
+func New() *Resource {
 	// Another content is another image, which takes the place of the old one.
-	resp.ResourceBehavior.MutableIdentity = true
+	return &Resource{framework.ResourceBase{Name: "seed_iso", MutableIdentity: true}}
 }
 
 // Create uploads the image.

@@ -19,23 +19,13 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-var (
-	_ resource.ResourceWithConfigure   = (*Resource)(nil)
-	_ resource.ResourceWithModifyPlan  = (*Resource)(nil)
-	_ resource.ResourceWithImportState = (*Resource)(nil)
-	_ resource.ResourceWithIdentity    = (*Resource)(nil)
-)
+var _ framework.Importable = (*Resource)(nil)
 
 // Resource is proxmox_snapshot.
 type Resource struct{ framework.ResourceBase }
 
 // New returns the resource.
-func New() resource.Resource { return &Resource{} }
-
-// Metadata names the resource's type.
-func (r *Resource) Metadata(_ context.Context, req resource.MetadataRequest, resp *resource.MetadataResponse) {
-	resp.TypeName = req.ProviderTypeName + "_snapshot"
-}
+func New() resource.Resource { return &Resource{framework.ResourceBase{Name: "snapshot"}} }
 
 // ModifyPlan refuses a snapshot that PVE could not make of a guest that is there.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
@@ -48,7 +38,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if diags.HasError() || plan.VMID.IsUnknown() || !r.Data.RequireVMIDRange(diags) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.Data.Timeouts.Read)
+	ctx, cancel := r.WithReadTimeout(ctx)
 	defer cancel()
 	vmid := int(plan.VMID.ValueInt64())
 	guest, err := lifecycle.Find(ctx, r.Data.Client, vmid, "")
@@ -234,7 +224,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 	if diags.HasError() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.Data.Timeouts.Read)
+	ctx, cancel := r.WithReadTimeout(ctx)
 	defer cancel()
 	guest, err := lifecycle.Find(ctx, client, int(id), "")
 	exists := false

@@ -26,11 +26,8 @@ type model struct {
 var _ ephemeral.EphemeralResourceWithConfigure = (*resource)(nil)
 
 // New returns the ephemeral resource proxmox_ticket.
-func New() ephemeral.EphemeralResource { return &resource{} }
-
-// Metadata names the ephemeral resource.
-func (r *resource) Metadata(_ context.Context, req ephemeral.MetadataRequest, resp *ephemeral.MetadataResponse) {
-	resp.TypeName = req.ProviderTypeName + "_ticket"
+func New() ephemeral.EphemeralResource {
+	return &resource{framework.EphemeralBase{Name: "ticket"}}
 }
 
 // Schema describes the ephemeral resource.
@@ -75,7 +72,7 @@ func (r *resource) Open(ctx context.Context, req ephemeral.OpenRequest, resp *ep
 		}
 		m.Username = types.StringValue(user)
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.Data.Timeouts.Read)
+	ctx, cancel := r.WithReadTimeout(ctx)
 	defer cancel()
 
 	ticket, err := client.Access.SignIn(ctx, m.Username.ValueString(), m.Password.ValueString())

@@ -6,16 +6,14 @@ import (
 	tflist "github.com/hashicorp/terraform-plugin-framework/list"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
+	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/framework/guests"
 	"terraform-provider-proxmox/internal/framework/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
 var (
-	_ resource.ResourceWithConfigure    = (*Resource)(nil)
-	_ resource.ResourceWithModifyPlan   = (*Resource)(nil)
-	_ resource.ResourceWithImportState  = (*Resource)(nil)
-	_ resource.ResourceWithIdentity     = (*Resource)(nil)
+	_ framework.Importable              = (*Resource)(nil)
 	_ resource.ResourceWithUpgradeState = (*Resource)(nil)
 )
 
@@ -23,7 +21,7 @@ var (
 type Resource struct{ guests.Resource }
 
 // New returns the resource.
-func New() *Resource { return &Resource{guests.Resource{Kind: kind}} }
+func New() *Resource { return &Resource{guests.NewResource("vm", kind)} }
 
 // NewList returns the list resource.
 func NewList() tflist.ListResource {

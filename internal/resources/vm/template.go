@@ -25,14 +25,11 @@ import (
 type Template struct{ guests.Resource }
 
 // NewTemplate returns the resource.
-func NewTemplate() resource.Resource { return &Template{guests.Resource{Kind: templateKind}} }
+func NewTemplate() resource.Resource {
+	return &Template{guests.Resource{ResourceBase: framework.ResourceBase{Name: "template"}, Kind: templateKind}}
+}
 
-var (
-	_ resource.ResourceWithConfigure   = (*Template)(nil)
-	_ resource.ResourceWithModifyPlan  = (*Template)(nil)
-	_ resource.ResourceWithImportState = (*Template)(nil)
-	_ resource.ResourceWithIdentity    = (*Template)(nil)
-)
+var _ framework.Importable = (*Template)(nil)
 
 // Configure takes the part of the provider's data that is for templates.
 func (r *Template) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
@@ -194,7 +191,7 @@ func (r *Template) ImportState(ctx context.Context, req resource.ImportStateRequ
 // ModifyPlan decides what the plan holds. Another image, or another disk, is another
 // template.
 func (r *Template) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	ctx, cancel := r.WithPlanTimeout(ctx)
+	ctx, cancel := r.WithReadTimeout(ctx)
 	defer cancel()
 	begun := r.BeginPlan(ctx, req, resp)
 	if begun == nil {

@@ -27,11 +27,6 @@ var templateKind = &guests.Kind{
 	Kind: proxmox.KindVM, NameAttribute: "name", Birthmark: birthmark, Table: templateTable, Network: networkGroup, MAC: nicMAC{}.Get, Content: "images",
 }
 
-// Metadata names the resource's type.
-func (r *Template) Metadata(_ context.Context, req resource.MetadataRequest, resp *resource.MetadataResponse) {
-	resp.TypeName = req.ProviderTypeName + "_template"
-}
-
 // Schema describes the resource.
 func (r *Template) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	attributes := templateTable.Attributes()
