@@ -75,8 +75,7 @@ func (a *fenceAction) Schema(_ context.Context, _ action.SchemaRequest, resp *ac
 
 // ValidateConfig refuses attributes that do not fit.
 func (a *fenceAction) ValidateConfig(ctx context.Context, req action.ValidateConfigRequest, resp *action.ValidateConfigResponse) {
-	var config fences.Request
-	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
+	config := framework.Get[fences.Request](ctx, req.Config, &resp.Diagnostics)
 	if !resp.Diagnostics.HasError() {
 		config.Check(&resp.Diagnostics)
 	}
@@ -84,8 +83,7 @@ func (a *fenceAction) ValidateConfig(ctx context.Context, req action.ValidateCon
 
 // ModifyPlan refuses what the fence scope or the token does not allow.
 func (a *fenceAction) ModifyPlan(ctx context.Context, req action.ModifyPlanRequest, resp *action.ModifyPlanResponse) {
-	var config fences.Request
-	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
+	config := framework.Get[fences.Request](ctx, req.Config, &resp.Diagnostics)
 	if a.Ready() && !resp.Diagnostics.HasError() {
 		config.CheckScope(a.Data.Client.FenceScope(), &resp.Diagnostics)
 	}
@@ -96,10 +94,8 @@ func (a *fenceAction) ModifyPlan(ctx context.Context, req action.ModifyPlanReque
 
 // Invoke performs the fence, telling each step.
 func (a *fenceAction) Invoke(ctx context.Context, req action.InvokeRequest, resp *action.InvokeResponse) {
-	var config fences.Request
-	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
-	client := a.Client(&resp.Diagnostics)
-	if resp.Diagnostics.HasError() {
+	config, client := framework.Begin[fences.Request](ctx, a.Data, req.Config, &resp.Diagnostics)
+	if client == nil {
 		return
 	}
 	f := config.Fence(ctx, &resp.Diagnostics)

@@ -89,11 +89,9 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 
 // Read lists the backups.
 func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
-	var state model
 	diags := &resp.Diagnostics
-	diags.Append(req.Config.Get(ctx, &state)...)
-	client := d.Client(diags)
-	if diags.HasError() {
+	state, client := framework.Begin[model](ctx, d.Data, req.Config, diags)
+	if client == nil {
 		return
 	}
 	ctx, cancel := d.WithReadTimeout(ctx)

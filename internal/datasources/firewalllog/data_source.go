@@ -25,8 +25,7 @@ func NewDataSource() datasource.DataSource {
 
 // Read reads the lines that are asked for.
 func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
-	var state model
-	resp.Diagnostics.Append(req.Config.Get(ctx, &state)...)
+	state := framework.Get[model](ctx, req.Config, &resp.Diagnostics)
 	client := d.Client(&resp.Diagnostics)
 	query := state.query(&resp.Diagnostics)
 	if client == nil || resp.Diagnostics.HasError() {

@@ -65,10 +65,8 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 
 // Read asks the VM.
 func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
-	var state model
-	resp.Diagnostics.Append(req.Config.Get(ctx, &state)...)
-	client := d.Client(&resp.Diagnostics)
-	if resp.Diagnostics.HasError() {
+	state, client := framework.Begin[model](ctx, d.Data, req.Config, &resp.Diagnostics)
+	if client == nil {
 		return
 	}
 	timeout := defaultTimeout

@@ -25,10 +25,8 @@ func NewDataSource() datasource.DataSource {
 
 // Read lists the guests that are asked for.
 func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
-	var state model
-	resp.Diagnostics.Append(req.Config.Get(ctx, &state)...)
-	client := d.Client(&resp.Diagnostics)
-	if resp.Diagnostics.HasError() {
+	state, client := framework.Begin[model](ctx, d.Data, req.Config, &resp.Diagnostics)
+	if client == nil {
 		return
 	}
 	ctx, cancel := d.WithReadTimeout(ctx)

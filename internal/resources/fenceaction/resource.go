@@ -36,8 +36,7 @@ func New() resource.Resource { return &Resource{framework.ResourceBase{Name: "fe
 
 // ValidateConfig refuses attributes that do not fit the action.
 func (r *Resource) ValidateConfig(ctx context.Context, req resource.ValidateConfigRequest, resp *resource.ValidateConfigResponse) {
-	var config model
-	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
+	config := framework.Get[model](ctx, req.Config, &resp.Diagnostics)
 	if !resp.Diagnostics.HasError() {
 		config.Check(&resp.Diagnostics)
 	}
@@ -120,8 +119,7 @@ func again(plan, state model) bool {
 // the CLI, with what it has taken: nothing relies on it, the next apply replaces
 // it, and nothing is forgotten. One that is refused leaves no state.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	var plan model
-	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
+	plan := framework.Get[model](ctx, req.Plan, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
@@ -173,10 +171,8 @@ func warn(proof fencing.Proof, diags *diag.Diagnostics) {
 
 // Read proves the fence again.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	var state model
-	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
-	client := r.Client(&resp.Diagnostics)
-	if resp.Diagnostics.HasError() {
+	state, client := framework.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
+	if client == nil {
 		return
 	}
 	fence := state.Fence(ctx, &resp.Diagnostics)
@@ -203,9 +199,8 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 // only noted. One that fails keeps the triggers that it had, so that the next
 // apply performs it again.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	var plan, state model
-	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
-	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	plan := framework.Get[model](ctx, req.Plan, &resp.Diagnostics)
+	state := framework.Get[model](ctx, req.State, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
@@ -221,10 +216,8 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 // Delete brings back what ran, where that is asked for, and only forgets
 // otherwise. It lifts no fence that its successor holds.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	var state model
-	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
-	client := r.Client(&resp.Diagnostics)
-	if resp.Diagnostics.HasError() {
+	state, client := framework.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
+	if client == nil {
 		return
 	}
 	before := readTaken(ctx, state.Before, &resp.Diagnostics)

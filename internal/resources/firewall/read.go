@@ -16,8 +16,7 @@ import (
 // for each set and for the aliases where there are any. That a guest is gone is
 // looked into only where its firewall is not as it was.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	var state model
-	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	state := framework.Get[model](ctx, req.State, &resp.Diagnostics)
 	j := r.job(ctx, state, &resp.Diagnostics)
 	if j == nil {
 		return

@@ -51,8 +51,7 @@ const (
 
 // Create takes the firewall to what is planned.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	var planned model
-	resp.Diagnostics.Append(req.Plan.Get(ctx, &planned)...)
+	planned := framework.Get[model](ctx, req.Plan, &resp.Diagnostics)
 	j := r.job(ctx, planned, &resp.Diagnostics)
 	if j == nil {
 		return
@@ -83,10 +82,9 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 
 // Update takes the firewall from the state to what is planned.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	var config, planned, state model
-	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
-	resp.Diagnostics.Append(req.Plan.Get(ctx, &planned)...)
-	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	config := framework.Get[model](ctx, req.Config, &resp.Diagnostics)
+	planned := framework.Get[model](ctx, req.Plan, &resp.Diagnostics)
+	state := framework.Get[model](ctx, req.State, &resp.Diagnostics)
 	j := r.job(ctx, planned, &resp.Diagnostics)
 	if j == nil {
 		return
@@ -118,8 +116,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 // Delete takes the firewall back to PVE's defaults, as far as the resource had a
 // hand in it. A guest that is gone has taken its firewall with it.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	var state model
-	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	state := framework.Get[model](ctx, req.State, &resp.Diagnostics)
 	j := r.job(ctx, state, &resp.Diagnostics)
 	if j == nil {
 		return

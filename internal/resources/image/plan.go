@@ -34,12 +34,11 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		return
 	}
 	d := draft{diags: &resp.Diagnostics, creates: req.State.Raw.IsNull()}
-	resp.Diagnostics.Append(req.Config.Get(ctx, &d.config)...)
-	resp.Diagnostics.Append(req.Plan.Get(ctx, &d.plan)...)
+	d.config, d.plan = framework.Get[model](ctx, req.Config, d.diags), framework.Get[model](ctx, req.Plan, d.diags)
 	if d.creates {
 		d.held, _ = framework.GetPrivate[string](ctx, req.Private, privateHeld, &resp.Diagnostics)
 	} else {
-		resp.Diagnostics.Append(req.State.Get(ctx, &d.state)...)
+		d.state = framework.Get[model](ctx, req.State, d.diags)
 		d.local, _ = framework.GetPrivate[localFile](ctx, req.Private, privateLocal, &resp.Diagnostics)
 		framework.SetPrivate(ctx, resp.Private, privateHeld, d.state.VolumeID.ValueString(), &resp.Diagnostics)
 	}

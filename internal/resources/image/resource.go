@@ -35,10 +35,8 @@ func New() *Resource {
 // what it has of one that is stopped, and a run that is killed leaves the whole file or
 // none. That is found at the next plan, which says how to import it.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	var plan model
-	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
-	client := r.Client(&resp.Diagnostics)
-	if resp.Diagnostics.HasError() {
+	plan, client := framework.Begin[model](ctx, r.Data, req.Plan, &resp.Diagnostics)
+	if client == nil {
 		return
 	}
 	ctx, cancel := framework.Bounded(ctx, plan.Timeouts.Create, r.Data.Timeouts.Create, &resp.Diagnostics)
@@ -78,10 +76,8 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 
 // Read looks whether the file is still there, and the one that it was.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	var state model
-	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
-	client := r.Client(&resp.Diagnostics)
-	if resp.Diagnostics.HasError() {
+	state, client := framework.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
+	if client == nil {
 		return
 	}
 	state.identify(ctx, resp.Identity, &resp.Diagnostics)
@@ -135,11 +131,9 @@ const otherFile = "It is not touched. To go on with the file as it is, take the 
 
 // Update has PVE compare the file with a source that is new to it. Nothing else changes.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	var plan, state model
-	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
-	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
-	client := r.Client(&resp.Diagnostics)
-	if resp.Diagnostics.HasError() {
+	plan := framework.Get[model](ctx, req.Plan, &resp.Diagnostics)
+	state, client := framework.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
+	if client == nil {
 		return
 	}
 	ctx, cancel := framework.Bounded(ctx, plan.Timeouts.Update, r.Data.Timeouts.Update, &resp.Diagnostics)
@@ -167,10 +161,8 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 // Delete deletes the file, unless somebody has put another one in its place, or may have,
 // or a VM has it in a drive. It returns without an error where it is gone.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	var state model
-	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
-	client := r.Client(&resp.Diagnostics)
-	if resp.Diagnostics.HasError() {
+	state, client := framework.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
+	if client == nil {
 		return
 	}
 	ctx, cancel := framework.Bounded(ctx, state.Timeouts.Delete, r.Data.Timeouts.Delete, &resp.Diagnostics)

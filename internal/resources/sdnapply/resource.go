@@ -59,8 +59,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if req.Plan.Raw.IsNull() {
 		return
 	}
-	var plan model
-	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
+	plan := framework.Get[model](ctx, req.Plan, &resp.Diagnostics)
 	plan.Applied = types.BoolValue(true)
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, &plan)...)
 	if r.Ready() && !resp.Plan.Raw.Equal(req.State.Raw) {
@@ -102,10 +101,8 @@ func expect(ctx context.Context, client *proxmox.Client) error {
 
 // Create applies what waits.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	var plan model
-	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
-	client := r.Client(&resp.Diagnostics)
-	if resp.Diagnostics.HasError() {
+	plan, client := framework.Begin[model](ctx, r.Data, req.Plan, &resp.Diagnostics)
+	if client == nil {
 		return
 	}
 	ctx, cancel := framework.Bounded(ctx, plan.Timeouts.Create, r.Data.Timeouts.Create, &resp.Diagnostics)
@@ -118,10 +115,8 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 
 // Read looks whether something waits.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	var state model
-	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
-	client := r.Client(&resp.Diagnostics)
-	if resp.Diagnostics.HasError() || r.Data.KeepsState(ctx, &resp.Diagnostics) {
+	state, client := framework.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
+	if client == nil || r.Data.KeepsState(ctx, &resp.Diagnostics) {
 		return
 	}
 	ctx, cancel := framework.Bounded(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, &resp.Diagnostics)
@@ -137,10 +132,8 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 
 // Update applies what waits.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	var plan model
-	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
-	client := r.Client(&resp.Diagnostics)
-	if resp.Diagnostics.HasError() {
+	plan, client := framework.Begin[model](ctx, r.Data, req.Plan, &resp.Diagnostics)
+	if client == nil {
 		return
 	}
 	ctx, cancel := framework.Bounded(ctx, plan.Timeouts.Update, r.Data.Timeouts.Update, &resp.Diagnostics)
@@ -153,10 +146,8 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 
 // Delete applies what waits: the deletion of what depended on this.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	var state model
-	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
-	client := r.Client(&resp.Diagnostics)
-	if resp.Diagnostics.HasError() {
+	state, client := framework.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
+	if client == nil {
 		return
 	}
 	ctx, cancel := framework.Bounded(ctx, state.Timeouts.Delete, r.Data.Timeouts.Delete, &resp.Diagnostics)

@@ -19,10 +19,9 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		return
 	}
 	d := draft{diags: &resp.Diagnostics, creates: req.State.Raw.IsNull()}
-	resp.Diagnostics.Append(req.Config.Get(ctx, &d.config)...)
-	resp.Diagnostics.Append(req.Plan.Get(ctx, &d.plan)...)
+	d.config, d.plan = framework.Get[model](ctx, req.Config, d.diags), framework.Get[model](ctx, req.Plan, d.diags)
 	if !d.creates {
-		resp.Diagnostics.Append(req.State.Get(ctx, &d.state)...)
+		d.state = framework.Get[model](ctx, req.State, d.diags)
 		d.wasGiven, _ = framework.GetPrivate[bool](ctx, req.Private, privateGiven, &resp.Diagnostics)
 	}
 	if resp.Diagnostics.HasError() {

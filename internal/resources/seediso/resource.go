@@ -26,11 +26,9 @@ func New() *Resource {
 
 // Create uploads the image.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	var config, plan model
-	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
-	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
-	client := r.Client(&resp.Diagnostics)
-	if resp.Diagnostics.HasError() {
+	config := framework.Get[model](ctx, req.Config, &resp.Diagnostics)
+	plan, client := framework.Begin[model](ctx, r.Data, req.Plan, &resp.Diagnostics)
+	if client == nil {
 		return
 	}
 	ctx, cancel := framework.Bounded(ctx, plan.Timeouts.Create, r.Data.Timeouts.Create, &resp.Diagnostics)
@@ -63,10 +61,8 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 // Read looks whether the image is still there. One that is missing, or was written by
 // somebody else, is replaced by a new one at the next apply.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	var state model
-	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
-	client := r.Client(&resp.Diagnostics)
-	if resp.Diagnostics.HasError() {
+	state, client := framework.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
+	if client == nil {
 		return
 	}
 	state.identify(ctx, resp.Identity, &resp.Diagnostics)
@@ -109,13 +105,11 @@ func (r *Resource) drifted(ctx context.Context, state model, size int64, resp *r
 // Update uploads another image beside the old one, which VMs use until they
 // have changed over. What earlier updates left goes now.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	var config, plan, state model
-	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
-	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
-	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	config := framework.Get[model](ctx, req.Config, &resp.Diagnostics)
+	plan := framework.Get[model](ctx, req.Plan, &resp.Diagnostics)
 	outdated := loadOutdated(ctx, req.Private, &resp.Diagnostics)
-	client := r.Client(&resp.Diagnostics)
-	if resp.Diagnostics.HasError() {
+	state, client := framework.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
+	if client == nil {
 		return
 	}
 	ctx, cancel := framework.Bounded(ctx, plan.Timeouts.Update, r.Data.Timeouts.Update, &resp.Diagnostics)
@@ -139,11 +133,9 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 // Delete deletes the image and those that it replaced. What is gone is a
 // success.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	var state model
-	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	images := loadOutdated(ctx, req.Private, &resp.Diagnostics)
-	client := r.Client(&resp.Diagnostics)
-	if resp.Diagnostics.HasError() {
+	state, client := framework.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
+	if client == nil {
 		return
 	}
 	ctx, cancel := framework.Bounded(ctx, state.Timeouts.Delete, r.Data.Timeouts.Delete, &resp.Diagnostics)

@@ -33,8 +33,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if !r.Ready() || !req.State.Raw.IsNull() || req.Plan.Raw.IsNull() {
 		return
 	}
-	var plan model
-	diags.Append(req.Plan.Get(ctx, &plan)...)
+	plan := framework.Get[model](ctx, req.Plan, diags)
 	if diags.HasError() || plan.VMID.IsUnknown() || !r.Data.RequireVMIDRange(diags) {
 		return
 	}
@@ -65,11 +64,9 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 
 // Create makes the snapshot.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	var plan model
 	diags := &resp.Diagnostics
-	diags.Append(req.Plan.Get(ctx, &plan)...)
-	client := r.Client(diags)
-	if diags.HasError() {
+	plan, client := framework.Begin[model](ctx, r.Data, req.Plan, diags)
+	if client == nil {
 		return
 	}
 	ctx, cancel := framework.Bounded(ctx, plan.Timeouts.Create, r.Data.Timeouts.Create, diags)
@@ -105,11 +102,9 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 
 // Read looks whether the snapshot is still there.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	var state model
 	diags := &resp.Diagnostics
-	diags.Append(req.State.Get(ctx, &state)...)
-	client := r.Client(diags)
-	if diags.HasError() {
+	state, client := framework.Begin[model](ctx, r.Data, req.State, diags)
+	if client == nil {
 		return
 	}
 	state.identify(ctx, resp.Identity, diags)
@@ -155,12 +150,10 @@ func isLost(err error) bool {
 
 // Update changes the description.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	var plan, state model
 	diags := &resp.Diagnostics
-	diags.Append(req.Plan.Get(ctx, &plan)...)
-	diags.Append(req.State.Get(ctx, &state)...)
-	client := r.Client(diags)
-	if diags.HasError() {
+	plan := framework.Get[model](ctx, req.Plan, diags)
+	state, client := framework.Begin[model](ctx, r.Data, req.State, diags)
+	if client == nil {
 		return
 	}
 	ctx, cancel := framework.Bounded(ctx, plan.Timeouts.Update, r.Data.Timeouts.Update, diags)
@@ -182,11 +175,9 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 
 // Delete deletes the snapshot. What is gone is a success.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	var state model
 	diags := &resp.Diagnostics
-	diags.Append(req.State.Get(ctx, &state)...)
-	client := r.Client(diags)
-	if diags.HasError() {
+	state, client := framework.Begin[model](ctx, r.Data, req.State, diags)
+	if client == nil {
 		return
 	}
 	ctx, cancel := framework.Bounded(ctx, state.Timeouts.Delete, r.Data.Timeouts.Delete, diags)

@@ -58,10 +58,8 @@ func (r *resource) Schema(_ context.Context, _ ephemeral.SchemaRequest, resp *ep
 
 // Open signs in.
 func (r *resource) Open(ctx context.Context, req ephemeral.OpenRequest, resp *ephemeral.OpenResponse) {
-	var m model
-	resp.Diagnostics.Append(req.Config.Get(ctx, &m)...)
-	client := r.Client(&resp.Diagnostics)
-	if resp.Diagnostics.HasError() {
+	m, client := framework.Begin[model](ctx, r.Data, req.Config, &resp.Diagnostics)
+	if client == nil {
 		return
 	}
 	if m.Username.IsNull() {
