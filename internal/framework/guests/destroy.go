@@ -16,9 +16,35 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// Destroy destroys the guest of a state, and reports whether it is gone. It succeeds
-// where the guest is gone already.
-func Destroy(ctx context.Context, client *proxmox.Client, k *Kind, state settings.Document, private framework.PrivateReader, diags *diag.Diagnostics) bool {
+// Deletion is the deletion of one guest.
+type Deletion struct {
+	Client *proxmox.Client
+	Diags  *diag.Diagnostics
+	State  settings.Document
+
+	kind    *Kind
+	private framework.PrivateReader
+}
+
+// BeginDelete begins with the guest's state, within the resource's timeout: call cancel
+// when the deletion has ended. That is nil after an error.
+func (r *Resource) BeginDelete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) (context.Context, *Deletion, context.CancelFunc) {
+	diags := &resp.Diagnostics
+	d := &Deletion{State: settings.Load(ctx, req.State, diags), Client: r.Client(diags), Diags: diags, kind: r.Kind, private: req.Private}
+	if d.Client == nil {
+		return ctx, nil, func() {}
+	}
+	ctx, cancel := framework.Bounded(ctx, d.State.Timeouts().Delete, r.Data.Timeouts.Delete, diags)
+	if diags.HasError() {
+		return ctx, nil, cancel
+	}
+	return ctx, d, cancel
+}
+
+// Destroy destroys the guest, and reports whether it is gone. It succeeds where the guest
+// is gone already.
+func (d *Deletion) Destroy(ctx context.Context) bool {
+	k, state, private, diags := d.kind, d.State, d.private, d.Diags
 	_, known := appliedIn(ctx, state, private, diags)
 	guest := k.GuestOf(ctx, state, private, diags)
 	options := lifecycle.DestroyOptions{
@@ -33,7 +59,7 @@ func Destroy(ctx context.Context, client *proxmox.Client, k *Kind, state setting
 	}
 	options.ShutdownTimeout, options.ForceStop = Stopping(state)
 	options.HA, options.Replicas = !settings.IsNull(state.Values[haGroup.Name]), replicas(state)
-	destroyed, err := lifecycle.Destroy(ctx, client, guest, options)
+	destroyed, err := lifecycle.Destroy(ctx, d.Client, guest, options)
 	if err != nil {
 		framework.AddError(diags, "destroy "+k.Describe(state), err)
 		return false

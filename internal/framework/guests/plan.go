@@ -47,12 +47,14 @@ type Draft struct {
 	sameTags bool
 }
 
-// BeginPlan begins with what is configured and what there is. It returns nil after an
-// error, and where the guest is to be destroyed, which it checks.
-func (r *Resource) BeginPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) *Draft {
+// BeginPlan begins with what is configured and what there is. The draft is nil after an
+// error, and where the guest is to be destroyed, which it checks. A cluster that does not
+// answer stops the plan, and does not hold it up: call cancel when it has ended.
+func (r *Resource) BeginPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) (context.Context, *Draft, context.CancelFunc) {
+	ctx, cancel := r.WithReadTimeout(ctx)
 	if req.Plan.Raw.IsNull() {
 		r.planDestroy(ctx, req, resp)
-		return nil
+		return ctx, nil, cancel
 	}
 	d := &Draft{
 		Kind:     r.Kind,
@@ -69,10 +71,10 @@ func (r *Resource) BeginPlan(ctx context.Context, req resource.ModifyPlanRequest
 	d.Imported, _ = framework.GetPrivate[bool](ctx, req.Private, privateImported, d.Diags)
 	d.standing, _ = framework.GetPrivate[string](ctx, req.Private, privateStanding, d.Diags)
 	if resp.Diagnostics.HasError() {
-		return nil
+		return ctx, nil, cancel
 	}
 	d.sameTags = sameTags(ctx, d.Client, d.Config.Values[tagsName], d.State.Values[tagsName])
-	return d
+	return ctx, d, cancel
 }
 
 // PlanReplacement says for what the guest is replaced, and checks that the old one can

@@ -31,10 +31,30 @@ type Refresh struct {
 	unread error
 }
 
-// Find looks for the guest of a state. It returns nil where the state stays as it is:
+// BeginRead looks for the guest, within the resource's timeout: call cancel when the read
+// has ended. The refresh is nil after an error, and where the state stays as it is.
+func (r *Resource) BeginRead(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) (context.Context, *Refresh, context.CancelFunc) {
+	diags := &resp.Diagnostics
+	state := settings.Load(ctx, req.State, diags)
+	client := r.Client(diags)
+	if client == nil {
+		return ctx, nil, func() {}
+	}
+	if r.Data.KeepsState(ctx, diags) {
+		SaveIdentity(ctx, resp.Identity, state, diags)
+		return ctx, nil, func() {}
+	}
+	ctx, cancel := framework.Bounded(ctx, state.Timeouts().Read, r.Data.Timeouts.Read, diags)
+	if diags.HasError() {
+		return ctx, nil, cancel
+	}
+	return ctx, lookFor(ctx, client, r.Kind, state, resp), cancel
+}
+
+// lookFor looks for the guest of a state. It returns nil where the state stays as it is:
 // the guest is being made, cannot be reached, or is not to be touched, which a warning
 // then says.
-func Find(ctx context.Context, client *proxmox.Client, k *Kind, state settings.Document, resp *resource.ReadResponse) *Refresh {
+func lookFor(ctx context.Context, client *proxmox.Client, k *Kind, state settings.Document, resp *resource.ReadResponse) *Refresh {
 	diags := &resp.Diagnostics
 	guest := k.GuestOf(ctx, state, resp.Private, diags)
 	if guest.UID == "" {

@@ -7,8 +7,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 )
@@ -16,21 +14,14 @@ import (
 // Delete destroys the container, and then what holds volumes of one whose reinstallation
 // was not finished. It succeeds where the container is already gone.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	diags := &resp.Diagnostics
-	state := settings.Load(ctx, req.State, diags)
-	client := r.Client(diags)
-	if client == nil {
-		return
-	}
-	ctx, cancel := framework.Bounded(ctx, state.Timeouts().Delete, r.Data.Timeouts.Delete, diags)
+	ctx, d, cancel := r.BeginDelete(ctx, req, resp)
 	defer cancel()
-	if diags.HasError() {
+	if d == nil {
 		return
 	}
-
-	if guests.Destroy(ctx, client, kind, state, req.Private, diags) && !state.Provisioned() {
-		err := destroyHolders(ctx, client, kind.GuestOf(ctx, state, req.Private, diags))
-		framework.AddError(diags, "destroy what holds volumes of "+kind.Describe(state), err)
+	if d.Destroy(ctx) && !d.State.Provisioned() {
+		err := destroyHolders(ctx, d.Client, kind.GuestOf(ctx, d.State, req.Private, d.Diags))
+		framework.AddError(d.Diags, "destroy what holds volumes of "+kind.Describe(d.State), err)
 	}
 }
 

@@ -31,9 +31,8 @@ type containerDraft struct {
 // ModifyPlan decides what the plan holds, and checks everything that can be
 // known before anything is changed. A plan that changes nothing makes no call.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	ctx, cancel := r.WithReadTimeout(ctx)
+	ctx, begun, cancel := r.BeginPlan(ctx, req, resp)
 	defer cancel()
-	begun := r.BeginPlan(ctx, req, resp)
 	if begun == nil {
 		return
 	}

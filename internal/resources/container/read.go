@@ -16,31 +16,16 @@ import (
 // Read refreshes the state. A container that is gone leaves it, unless another one holds
 // volumes of it; one that cannot be read right now stays in it as it was.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	diags := &resp.Diagnostics
-	state := settings.Load(ctx, req.State, diags)
-	client := r.Client(diags)
-	if client == nil {
-		return
-	}
-	if r.Data.KeepsState(ctx, diags) {
-		guests.SaveIdentity(ctx, resp.Identity, state, diags)
-		return
-	}
-	ctx, cancel := framework.Bounded(ctx, state.Timeouts().Read, r.Data.Timeouts.Read, diags)
+	ctx, f, cancel := r.BeginRead(ctx, req, resp)
 	defer cancel()
-	if diags.HasError() {
-		return
-	}
-
-	f := guests.Find(ctx, client, kind, state, resp)
 	if f == nil {
 		return
 	}
 	if f.Gone() {
-		readGone(ctx, f, state, resp)
+		readGone(ctx, f, resp)
 		return
 	}
-	state = f.Read(ctx)
+	state := f.Read(ctx)
 	if f.Importing {
 		// The empty text stands for the template that PVE does not name.
 		state.Values["template"] = types.StringValue("")
@@ -69,18 +54,18 @@ func isHeld(ctx context.Context, f *guests.Refresh) bool {
 
 // readGone lets a container that is gone leave the state, unless another one holds
 // volumes of it: then a reinstallation was not finished.
-func readGone(ctx context.Context, f *guests.Refresh, state settings.Document, resp *resource.ReadResponse) {
+func readGone(ctx context.Context, f *guests.Refresh, resp *resource.ReadResponse) {
 	holders, err := lifecycle.Holders(ctx, f.Client, f.Guest)
 	switch {
 	case err != nil:
-		framework.AddError(f.Diags, "find out whether volumes of "+kind.Describe(state)+" are kept elsewhere", err)
+		framework.AddError(f.Diags, "find out whether volumes of "+kind.Describe(f.State)+" are kept elsewhere", err)
 	case len(holders) == 0:
-		f.Diags.AddWarning(kind.Describe(state)+" is gone", f.Lost())
+		f.Diags.AddWarning(kind.Describe(f.State)+" is gone", f.Lost())
 		resp.State.RemoveResource(ctx)
 	default:
-		f.Diags.AddWarning(kind.Describe(state)+" is being reinstalled", f.Lost()+"\n\nAn earlier run did not finish its reinstallation. "+
+		f.Diags.AddWarning(kind.Describe(f.State)+" is being reinstalled", f.Lost()+"\n\nAn earlier run did not finish its reinstallation. "+
 			holders[0].Guest.String()+" holds its volumes. The next apply goes on.")
-		state.Values["provisioned"] = types.BoolValue(false)
-		state.Save(ctx, &resp.State.Raw, f.Diags)
+		f.State.Values["provisioned"] = types.BoolValue(false)
+		f.State.Save(ctx, &resp.State.Raw, f.Diags)
 	}
 }

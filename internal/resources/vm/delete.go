@@ -4,27 +4,16 @@ import (
 	"context"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
-
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
 )
 
 // Delete destroys the VM, and then its seeds. It succeeds where the VM is already gone.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	diags := &resp.Diagnostics
-	state := settings.Load(ctx, req.State, diags)
-	client := r.Client(diags)
-	if client == nil {
-		return
-	}
-	ctx, cancel := framework.Bounded(ctx, state.Timeouts().Delete, r.Data.Timeouts.Delete, diags)
+	ctx, d, cancel := r.BeginDelete(ctx, req, resp)
 	defer cancel()
-	if diags.HasError() {
+	if d == nil {
 		return
 	}
-
-	if guests.Destroy(ctx, client, kind, state, req.Private, diags) {
-		deleteSeeds(ctx, client, state, loadSeedNote(ctx, req.Private, diags), diags)
+	if d.Destroy(ctx) {
+		deleteSeeds(ctx, d.Client, d.State, loadSeedNote(ctx, req.Private, d.Diags), d.Diags)
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/framework/guests"
 	"terraform-provider-proxmox/internal/framework/settings"
 )
@@ -14,37 +13,22 @@ import (
 // Read refreshes the state. A VM that is gone leaves it, once its seed is gone too; one
 // that cannot be read right now stays in it as it was.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	diags := &resp.Diagnostics
-	state := settings.Load(ctx, req.State, diags)
-	client := r.Client(diags)
-	if client == nil {
-		return
-	}
-	if r.Data.KeepsState(ctx, diags) {
-		guests.SaveIdentity(ctx, resp.Identity, state, diags)
-		return
-	}
-	ctx, cancel := framework.Bounded(ctx, state.Timeouts().Read, r.Data.Timeouts.Read, diags)
+	ctx, f, cancel := r.BeginRead(ctx, req, resp)
 	defer cancel()
-	if diags.HasError() {
-		return
-	}
-
-	f := guests.Find(ctx, client, kind, state, resp)
 	if f == nil {
 		return
 	}
 	if f.Gone() {
-		diags.AddWarning(kind.Describe(state)+" is gone", f.Lost())
+		f.Diags.AddWarning(kind.Describe(f.State)+" is gone", f.Lost())
 		if !leavesSeeds(ctx, f) {
 			resp.State.RemoveResource(ctx)
 			return
 		}
-		state.Values["status"] = types.StringValue(guests.StatusGone)
-		state.Save(ctx, &resp.State.Raw, diags)
+		f.State.Values["status"] = types.StringValue(guests.StatusGone)
+		f.State.Save(ctx, &resp.State.Raw, f.Diags)
 		return
 	}
-	state = f.Read(ctx)
+	state := f.Read(ctx)
 	if f.Importing {
 		fillImported(state, f.Look.Config)
 	}

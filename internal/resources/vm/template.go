@@ -160,21 +160,18 @@ func (a *vmApply) finishTemplate(ctx context.Context) error {
 
 // Delete destroys the template. PVE refuses it while linked clones stand on its disks.
 func (r *Template) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	diags := &resp.Diagnostics
-	state := settings.Load(ctx, req.State, diags)
-	client := r.Client(diags)
-	if client == nil {
+	ctx, d, cancel := r.BeginDelete(ctx, req, resp)
+	defer cancel()
+	if d == nil {
 		return
 	}
-	ctx, cancel := framework.Bounded(ctx, state.Timeouts().Delete, r.Data.Timeouts.Delete, diags)
-	defer cancel()
-	look, err := client.Inspect(ctx, templateKind.GuestOf(ctx, state, req.Private, diags))
-	framework.AddError(diags, "read "+templateKind.Describe(state), err)
+	look, err := d.Client.Inspect(ctx, templateKind.GuestOf(ctx, d.State, req.Private, d.Diags))
+	framework.AddError(d.Diags, "read "+templateKind.Describe(d.State), err)
 	if look.Standing == proxmox.Ours && !look.Config.Template() {
-		diags.AddError(templateKind.Describe(state)+" is no template any more", "Somebody has turned it into a machine, which is left alone. Take it out of the state with `terraform state rm`.")
+		d.Diags.AddError(templateKind.Describe(d.State)+" is no template any more", "Somebody has turned it into a machine, which is left alone. Take it out of the state with `terraform state rm`.")
 	}
-	if !diags.HasError() {
-		guests.Destroy(ctx, client, templateKind, state, req.Private, diags)
+	if !d.Diags.HasError() {
+		d.Destroy(ctx)
 	}
 }
 
@@ -191,9 +188,8 @@ func (r *Template) ImportState(ctx context.Context, req resource.ImportStateRequ
 // ModifyPlan decides what the plan holds. Another image, or another disk, is another
 // template.
 func (r *Template) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	ctx, cancel := r.WithReadTimeout(ctx)
+	ctx, begun, cancel := r.BeginPlan(ctx, req, resp)
 	defer cancel()
-	begun := r.BeginPlan(ctx, req, resp)
 	if begun == nil {
 		return
 	}
