@@ -9,6 +9,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/listing"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
@@ -19,19 +26,56 @@ type Found struct {
 	proxmox.Volume
 }
 
-// SplitID takes the node off an import's id, such as "pve1/local:iso/debian.iso". It is ""
-// where there is none.
-func SplitID(id string) (node, volid string) {
-	node, volid, named := strings.Cut(id, "/")
+// Identity is that of the file's resource.
+func (f Found) Identity() map[string]attr.Value {
+	return map[string]attr.Value{"volume_id": types.StringValue(f.VolID), "node": types.StringValue(f.Node)}
+}
+
+// Listed is the file as a list resource shows it: a [listing.Candidate].
+func (f Found) Listed(context.Context) (*listing.Item, error) {
+	return &listing.Item{Name: f.VolID + " on " + f.Node, Identity: f.Identity()}, nil
+}
+
+// requested is the file that an import names, by its identity or by an id such as
+// "pve1/local:iso/debian.iso". The node is "" where there is none.
+func requested(ctx context.Context, req resource.ImportStateRequest, diags *diag.Diagnostics) (node, volid string) {
+	if req.ID == "" {
+		return framework.IdentityText(ctx, req.Identity, "node", diags), framework.IdentityText(ctx, req.Identity, "volume_id", diags)
+	}
+	node, volid, named := strings.Cut(req.ID, "/")
 	if !named || strings.Contains(node, ":") {
-		return "", id
+		return "", req.ID
 	}
 	return node, volid
 }
 
-// Find finds a file by its volume id: on a node or, where none is named, on any that is
+// Import finds the file that is to be imported and writes its identity, or adds an error.
+// parse reads its volume id, and refuses one that is not of the resource's kind.
+func Import[N any](
+	ctx context.Context, r *framework.ResourceBase, req resource.ImportStateRequest, resp *resource.ImportStateResponse, parse func(volid string) (N, error),
+) (found Found, name N, ok bool) {
+	client := r.Client(&resp.Diagnostics)
+	if client == nil {
+		return found, name, false
+	}
+	ctx, cancel := r.WithReadTimeout(ctx)
+	defer cancel()
+	node, volid := requested(ctx, req, &resp.Diagnostics)
+	name, err := parse(volid)
+	if err == nil {
+		found, err = find(ctx, client, node, r.Data.Defaults.Node, volid)
+	}
+	if err != nil {
+		framework.AddError(&resp.Diagnostics, fmt.Sprintf("import %q", volid), err)
+		return found, name, false
+	}
+	framework.SetIdentity(ctx, resp.Identity, found.Identity(), &resp.Diagnostics)
+	return found, name, true
+}
+
+// find finds a file by its volume id: on a node or, where none is named, on any that is
 // online, the preferred one first.
-func Find(ctx context.Context, client *proxmox.Client, node, preferred, volid string) (Found, error) {
+func find(ctx context.Context, client *proxmox.Client, node, preferred, volid string) (Found, error) {
 	nodes, err := candidates(ctx, client, node, preferred)
 	if err != nil {
 		return Found{}, err

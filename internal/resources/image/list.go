@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
-	"github.com/hashicorp/terraform-plugin-framework/attr"
 	tflist "github.com/hashicorp/terraform-plugin-framework/list"
 	"github.com/hashicorp/terraform-plugin-framework/list/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
@@ -87,11 +86,7 @@ func candidates(ctx context.Context, census *files.Census) ([]listing.Candidate,
 		all = append(all, listing.Gap(gap))
 	}
 	for _, each := range found {
-		all = append(all, func(context.Context) (*listing.Item, error) {
-			return &listing.Item{Name: each.VolID + " on " + each.Node, Identity: map[string]attr.Value{
-				"volume_id": types.StringValue(each.VolID), "node": types.StringValue(each.Node),
-			}}, nil
-		})
+		all = append(all, each.Listed)
 	}
 	return all, nil
 }

@@ -107,9 +107,7 @@ func (c *census) candidates(ctx context.Context) ([]listing.Candidate, error) {
 		case owner >= 0:
 			doubtful, reason = append(doubtful, each.VolID), unread[owner].Err
 		default:
-			candidates = append(candidates, func(context.Context) (*listing.Item, error) {
-				return &listing.Item{Name: each.VolID + " on " + each.Node, Identity: image{each.Node, each.VolID}.identity()}, nil
-			})
+			candidates = append(candidates, each.Listed)
 		}
 	}
 	if len(doubtful) > 0 {

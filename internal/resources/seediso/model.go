@@ -54,8 +54,3 @@ func (m model) current() (image, bool) {
 func (m model) identify(ctx context.Context, identity *tfsdk.ResourceIdentity, diags *diag.Diagnostics) {
 	framework.SetIdentity(ctx, identity, map[string]attr.Value{"volume_id": m.VolumeID, "node": m.Node}, diags)
 }
-
-// identity is that of an image.
-func (i image) identity() map[string]attr.Value {
-	return map[string]attr.Value{"volume_id": types.StringValue(i.VolID), "node": types.StringValue(i.Node)}
-}
