@@ -140,11 +140,12 @@ func plural(n int, one, many string) string {
 	return many
 }
 
+// OwnTimeout reads one of a resource's timeouts, such as plan.Timeouts.Create.
+type OwnTimeout func(ctx context.Context, otherwise time.Duration) (time.Duration, diag.Diagnostics)
+
 // Bounded bounds an operation by the resource's own timeout, where it has one, and
 // otherwise by the provider's. Call cancel when it has ended.
-func Bounded(
-	ctx context.Context, own func(context.Context, time.Duration) (time.Duration, diag.Diagnostics), otherwise time.Duration, diags *diag.Diagnostics,
-) (bounded context.Context, cancel context.CancelFunc) {
+func Bounded(ctx context.Context, own OwnTimeout, otherwise time.Duration, diags *diag.Diagnostics) (bounded context.Context, cancel context.CancelFunc) {
 	timeout, problems := own(ctx, otherwise)
 	diags.Append(problems...)
 	return context.WithTimeout(ctx, timeout)

@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework-timeouts/resource/timeouts"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -102,13 +103,7 @@ func expect(ctx context.Context, client *proxmox.Client) error {
 // Create applies what waits.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	plan, client := framework.Begin[model](ctx, r.Data, req.Plan, &resp.Diagnostics)
-	if client == nil {
-		return
-	}
-	ctx, cancel := framework.Bounded(ctx, plan.Timeouts.Create, r.Data.Timeouts.Create, &resp.Diagnostics)
-	defer cancel()
-	apply(ctx, client, &resp.Diagnostics)
-	if !resp.Diagnostics.HasError() {
+	if client != nil && apply(ctx, client, plan.Timeouts.Create, r.Data.Timeouts.Create, &resp.Diagnostics) {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	}
 }
@@ -133,13 +128,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 // Update applies what waits.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	plan, client := framework.Begin[model](ctx, r.Data, req.Plan, &resp.Diagnostics)
-	if client == nil {
-		return
-	}
-	ctx, cancel := framework.Bounded(ctx, plan.Timeouts.Update, r.Data.Timeouts.Update, &resp.Diagnostics)
-	defer cancel()
-	apply(ctx, client, &resp.Diagnostics)
-	if !resp.Diagnostics.HasError() {
+	if client != nil && apply(ctx, client, plan.Timeouts.Update, r.Data.Timeouts.Update, &resp.Diagnostics) {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	}
 }
@@ -147,16 +136,15 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 // Delete applies what waits: the deletion of what depended on this.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	state, client := framework.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
-	if client == nil {
-		return
+	if client != nil {
+		apply(ctx, client, state.Timeouts.Delete, r.Data.Timeouts.Delete, &resp.Diagnostics)
 	}
-	ctx, cancel := framework.Bounded(ctx, state.Timeouts.Delete, r.Data.Timeouts.Delete, &resp.Diagnostics)
-	defer cancel()
-	apply(ctx, client, &resp.Diagnostics)
 }
 
-// apply has PVE apply all changes, if there are any.
-func apply(ctx context.Context, client *proxmox.Client, diags *diag.Diagnostics) {
+// apply has PVE apply all changes, if there are any, and reports whether that went well.
+func apply(ctx context.Context, client *proxmox.Client, own framework.OwnTimeout, otherwise time.Duration, diags *diag.Diagnostics) bool {
+	ctx, cancel := framework.Bounded(ctx, own, otherwise, diags)
+	defer cancel()
 	waiting, err := anythingWaits(ctx, client)
 	if err == nil && waiting {
 		_, err = client.Objects.Change(ctx, http.MethodPut, "/cluster/sdn", nil, nil)
@@ -165,6 +153,7 @@ func apply(ctx context.Context, client *proxmox.Client, diags *diag.Diagnostics)
 	if err == nil && waiting {
 		warnOfNodes(ctx, client, diags)
 	}
+	return !diags.HasError()
 }
 
 // warnOfNodes tells which nodes have not got all networks: PVE's task ends well even so, and
