@@ -19,12 +19,7 @@ const removalPause = 5 * time.Second
 func Replicate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, target string, targets []string, build func(has map[string]string) (proxmox.ConfigUpdate, error)) error {
 	for {
 		var leaving []string
-		_, err := perform(ctx, c, guest, nil, func(own *proxmox.Owned) error {
-			all, err := c.Replication.Jobs(ctx)
-			if err != nil {
-				return err
-			}
-			guest.Node = own.Node()
+		err := changeJobs(ctx, c, &guest, func(own *proxmox.Owned, all []proxmox.ReplicationJob) error {
 			job, exists := proxmox.ReplicationsTo(all, guest, targets)[target]
 			if exists && job.Removing != "" {
 				leaving = []string{job.ID} // PVE takes no second job to the same node.
@@ -59,6 +54,20 @@ func Replicate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, targ
 	}
 }
 
+// changeJobs performs a change with all jobs as they are right then, and notes in the guest
+// where the gate has found it: which job goes where depends on that.
+func changeJobs(ctx context.Context, c *proxmox.Client, guest *proxmox.Guest, change func(*proxmox.Owned, []proxmox.ReplicationJob) error) error {
+	_, err := perform(ctx, c, *guest, nil, func(own *proxmox.Owned) error {
+		all, err := c.Replication.Jobs(ctx)
+		if err != nil {
+			return err
+		}
+		guest.Node = own.Node()
+		return change(own, all)
+	})
+	return err
+}
+
 // freeNumber is the lowest number that no job of a guest has.
 func freeNumber(jobs []proxmox.ReplicationJob, vmid int) int {
 	number := 0
@@ -73,12 +82,7 @@ func freeNumber(jobs []proxmox.ReplicationJob, vmid int) int {
 func StopReplicating(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, to, targets []string) error {
 	var marked []string
 	for _, target := range to {
-		_, err := perform(ctx, c, guest, nil, func(own *proxmox.Owned) error {
-			all, err := c.Replication.Jobs(ctx)
-			if err != nil {
-				return err
-			}
-			guest.Node = own.Node()
+		err := changeJobs(ctx, c, &guest, func(own *proxmox.Owned, all []proxmox.ReplicationJob) error {
 			job, exists := proxmox.ReplicationsTo(all, guest, targets)[target]
 			if exists && !slices.Contains(marked, job.ID) {
 				marked = append(marked, job.ID)
