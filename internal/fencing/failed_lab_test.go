@@ -100,7 +100,7 @@ func TestFenceNodeHalfDone(t *testing.T) {
 	_, before, err := Fence(ctx, b.client, f)
 	var unproven *UnprovenError
 	var begun *BegunError
-	if !errors.As(err, &unproven) || !errors.As(err, &begun) || !errors.Is(err, context.Canceled) || IsRefused(err) {
+	if !errors.As(err, &unproven) || !errors.As(err, &begun) || !errors.Is(err, context.Canceled) || isRefused(err) {
 		t.Fatalf("got %v", err)
 	}
 	if !slices.Equal(begun.Taken, []string{`VM 101 "VM 101"`}) || len(before.Guests) != 2 {
@@ -158,7 +158,7 @@ func TestFenceNodeFails(t *testing.T) {
 			var begun *BegunError
 			if test.says == "" {
 				pvetest.NoError(t, err)
-			} else if !errors.As(err, &begun) || IsRefused(err) || !strings.Contains(err.Error(), test.says) {
+			} else if !errors.As(err, &begun) || isRefused(err) || !strings.Contains(err.Error(), test.says) {
 				t.Errorf("got %v", err)
 			}
 		})

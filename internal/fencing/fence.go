@@ -4,7 +4,6 @@
 package fencing
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -202,17 +201,6 @@ func refuse(check, format string, a ...any) error {
 
 func refusedBy(check string, err error, format string, a ...any) error {
 	return &proxmox.FenceRefusal{Check: check, Reason: fmt.Sprintf(format, a...), Err: err}
-}
-
-// IsRefused reports whether a fence was refused before anything was done.
-func IsRefused(err error) bool {
-	var refusal *proxmox.FenceRefusal
-	var ownership *proxmox.OwnershipError
-	var begun *BegunError
-	if errors.As(err, &begun) {
-		return false
-	}
-	return errors.As(err, &refusal) || errors.As(err, &ownership) || errors.Is(err, proxmox.ErrFenceScope) || errors.Is(err, proxmox.ErrNoRange)
 }
 
 // UnprovenError says that what was begun could not be brought to its end in

@@ -379,7 +379,7 @@ func (b *fenceBench) begun(t *testing.T, f Request) Before {
 	}()
 	_, before, err := Fence(ctx, b.client, f)
 	var begun *BegunError
-	if !errors.As(err, &begun) || len(begun.Taken) > 0 || IsRefused(err) || len(before.WantedByHA()) != 1 {
+	if !errors.As(err, &begun) || len(begun.Taken) > 0 || isRefused(err) || len(before.WantedByHA()) != 1 {
 		t.Fatalf("it was begun: %v, before: %v", err, before)
 	}
 	return before

@@ -20,7 +20,7 @@ const (
 )
 
 // Fence performs a fence and proves it. What is refused is refused before
-// anything is stopped (see [IsRefused]); what fails later is a
+// anything is stopped; what fails later is a
 // [*BegunError] that tells what is stopped by now, around a
 // [*UnprovenError] where it could not be proven in time. It goes on as long
 // as the context lives. What it returns to bring back is complete even beside an

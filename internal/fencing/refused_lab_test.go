@@ -132,7 +132,7 @@ func TestFenceRefused(t *testing.T) {
 				defer cancel()
 				_, _, err := Fence(ctx, b.client, tc.fence)
 				var refused *proxmox.FenceRefusal
-				if !IsRefused(err) || tc.check != "" && (!errors.As(err, &refused) || refused.Check != tc.check) {
+				if !isRefused(err) || tc.check != "" && (!errors.As(err, &refused) || refused.Check != tc.check) {
 					t.Fatalf("it is not refused by %q: %v", tc.check, err)
 				}
 				if !strings.Contains(err.Error(), tc.says) {
@@ -269,7 +269,7 @@ func TestFenceWithFewRights(t *testing.T) {
 				few := b.as(t, tc.rights)
 				_, _, err := Fence(t.Context(), few.client, tc.fence)
 				var refused *proxmox.FenceRefusal
-				if !IsRefused(err) || tc.check != "" && (!errors.As(err, &refused) || refused.Check != tc.check) || !strings.Contains(err.Error(), tc.says) {
+				if !isRefused(err) || tc.check != "" && (!errors.As(err, &refused) || refused.Check != tc.check) || !strings.Contains(err.Error(), tc.says) {
 					t.Errorf("it is not refused by %q: %v", tc.check, err)
 				}
 				if !b.status(t, "pve2", 101).Running() {
@@ -309,4 +309,15 @@ func (b *fenceBench) as(t *testing.T, rights map[string]string) *fenceBench {
 	client, err := proxmox.New(o)
 	pvetest.NoError(t, err)
 	return &fenceBench{Lab: b.Lab, admin: b.admin, client: client, options: o}
+}
+
+// isRefused reports whether a fence was refused before anything was done.
+func isRefused(err error) bool {
+	var refusal *proxmox.FenceRefusal
+	var ownership *proxmox.OwnershipError
+	var begun *BegunError
+	if errors.As(err, &begun) {
+		return false
+	}
+	return errors.As(err, &refusal) || errors.As(err, &ownership) || errors.Is(err, proxmox.ErrFenceScope) || errors.Is(err, proxmox.ErrNoRange)
 }

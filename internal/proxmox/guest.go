@@ -257,8 +257,6 @@ func (s *GuestService) Restore(ctx context.Context, r RestoreRequest) (codec.UPI
 type Snapshot struct {
 	Name        string `json:"name"`
 	Description string `json:"description"`
-	// Parent is the snapshot before it, "" for none.
-	Parent string `json:"parent"`
 	// Time is when it was made, seconds since 1970.
 	Time codec.Int `json:"snaptime"`
 	// Memory is whether it holds that of a VM.

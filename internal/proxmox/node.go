@@ -22,14 +22,12 @@ type Node struct {
 	Status string `json:"status"`
 	// SSLFingerprint is the SHA-256 fingerprint of the node's own certificate.
 	SSLFingerprint string `json:"ssl_fingerprint"`
-	// What follows needs Sys.Audit on the node and is 0 otherwise. CPU is the
-	// share of MaxCPU in use, from 0 to 1; memory is in bytes, Uptime in
-	// seconds.
-	CPU    codec.Float `json:"cpu"`
-	MaxCPU codec.Int   `json:"maxcpu"`
-	Mem    codec.Int   `json:"mem"`
-	MaxMem codec.Int   `json:"maxmem"`
-	Uptime codec.Int   `json:"uptime"`
+	// What follows needs Sys.Audit on the node and is 0 otherwise. Memory is in
+	// bytes, Uptime in seconds.
+	MaxCPU codec.Int `json:"maxcpu"`
+	Mem    codec.Int `json:"mem"`
+	MaxMem codec.Int `json:"maxmem"`
+	Uptime codec.Int `json:"uptime"`
 }
 
 // The statuses of nodes that have told their figures, and of those that the one which
@@ -45,15 +43,6 @@ func (n Node) Online() bool { return n.Status != nodeOffline }
 // NodeStatus is a node's state; it needs Sys.Audit on the node. Sizes are in
 // bytes, Uptime in seconds.
 type NodeStatus struct {
-	// PVEVersion is for instance "pve-manager/9.2.11/14a22df35955d97d".
-	PVEVersion string `json:"pveversion"`
-	Kernel     struct {
-		Release string `json:"release"`
-	} `json:"current-kernel"`
-	CPU struct {
-		Model string    `json:"model"`
-		CPUs  codec.Int `json:"cpus"`
-	} `json:"cpuinfo"`
 	Memory Space     `json:"memory"`
 	Uptime codec.Int `json:"uptime"`
 }

@@ -127,7 +127,7 @@ func TestNodes(t *testing.T) {
 		t.Errorf("version %v (%v)", v, err)
 	}
 	status, err := c.Nodes.Status(t.Context(), "pve1")
-	if err != nil || status.Memory.Total != 25276059648 || status.CPU.CPUs != 2 || status.Kernel.Release != "6.18.44" || status.Uptime != 2658 {
+	if err != nil || status.Memory.Total != 25276059648 || status.Uptime != 2658 {
 		t.Errorf("status %+v (%v)", status, err)
 	}
 	interfaces, err := c.Nodes.Network(t.Context(), "pve1")

@@ -54,9 +54,8 @@ type TaskSource string
 
 // The sources of a task list.
 const (
-	TasksArchived TaskSource = "archive"
-	TasksActive   TaskSource = "active"
-	TasksAll      TaskSource = "all"
+	TasksActive TaskSource = "active"
+	TasksAll    TaskSource = "all"
 )
 
 // TaskFilter narrows a task list. Zero fields do not.

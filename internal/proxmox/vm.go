@@ -56,17 +56,6 @@ func (s *VMService) UpdateAsync(ctx context.Context, own *Owned, u ConfigUpdate)
 	return s.task(ctx, own, http.MethodPost, []string{"config"}, params, digested)
 }
 
-// Unlink detaches disks; with force their volumes are removed. It changes the
-// configuration, for PVE's call of that name takes no digest.
-func (s *VMService) Unlink(ctx context.Context, own *Owned, slots []string, force bool) error {
-	return s.Update(ctx, own, ConfigUpdate{Delete: slots, Force: force})
-}
-
-// Reset resets a running VM.
-func (s *VMService) Reset(ctx context.Context, p PowerPermission) (codec.UPID, error) {
-	return s.power(ctx, p, "reset", nil)
-}
-
 // RegenerateCloudInit makes the image in a VM's cloud-init drive anew, of the
 // configuration in force, and gives it to a running VM, whose system reads it
 // when it boots the next time. A VM without such a drive is left as it is. PVE

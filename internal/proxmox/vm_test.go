@@ -160,7 +160,7 @@ func TestChangesOfAGuest(t *testing.T) {
 			return err
 		}, "PUT " + vm + "/resize", "digest=" + testDigest + "&disk=scsi0&size=20G"},
 		"unlink": {func(c *Client, own *Owned) error {
-			return c.VMs.Unlink(ctx, own, []string{"scsi1"}, true)
+			return c.VMs.Update(ctx, own, ConfigUpdate{Delete: []string{"scsi1"}, Force: true})
 		}, "PUT " + vm + "/config", "delete=scsi1&digest=" + testDigest + "&force=1"},
 		"delete": {func(c *Client, own *Owned) error {
 			_, err := c.VMs.Delete(ctx, own, DeleteOptions{Purge: true, DestroyUnreferencedDisks: true})
@@ -175,7 +175,6 @@ func TestChangesOfAGuest(t *testing.T) {
 		"pause":  {func(c *Client, own *Owned) error { _, err := c.VMs.Suspend(ctx, own); return err }, "POST " + vm + "/status/suspend", ""},
 		"resume": {func(c *Client, own *Owned) error { _, err := c.VMs.Resume(ctx, own); return err }, "POST " + vm + "/status/resume", ""},
 		"reboot": {func(c *Client, own *Owned) error { _, err := c.VMs.Reboot(ctx, own, time.Minute); return err }, "POST " + vm + "/status/reboot", "timeout=60"},
-		"reset":  {func(c *Client, own *Owned) error { _, err := c.VMs.Reset(ctx, own); return err }, "POST " + vm + "/status/reset", ""},
 		"shutdown": {func(c *Client, own *Owned) error {
 			_, err := c.VMs.Shutdown(ctx, own, ShutdownOptions{Timeout: 59500 * time.Millisecond, ForceStop: true})
 			return err
@@ -213,7 +212,7 @@ func TestNoPowerWithoutPermission(t *testing.T) {
 	pve := newRecordedPVE(t)
 	c := pve.client(t)
 	reboot := func(ctx context.Context, p PowerPermission) (codec.UPID, error) { return c.VMs.Reboot(ctx, p, 0) }
-	for _, power := range []func(context.Context, PowerPermission) (codec.UPID, error){c.VMs.Start, c.VMs.Stop, c.VMs.Suspend, c.VMs.Resume, reboot, c.VMs.Reset} {
+	for _, power := range []func(context.Context, PowerPermission) (codec.UPID, error){c.VMs.Start, c.VMs.Stop, c.VMs.Suspend, c.VMs.Resume, reboot} {
 		if _, err := power(t.Context(), nil); !errors.Is(err, ErrNoPermission) {
 			t.Errorf("error %v", err)
 		}

@@ -64,9 +64,6 @@ func (s Size) String() string {
 	return strconv.FormatInt(n, 10) + unit
 }
 
-// GiB is the size in GiB, rounded down.
-func (s Size) GiB() int64 { return int64(s >> 30) }
-
 // MarshalText writes the size as String does.
 func (s Size) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 

@@ -31,9 +31,6 @@ func TestSize(t *testing.T) {
 			t.Errorf("%q is read as %d", text, got)
 		}
 	}
-	if Size(3<<30).GiB() != 3 || (Size(3<<30)-1).GiB() != 2 {
-		t.Error("GiB are not rounded down")
-	}
 }
 
 func TestUPID(t *testing.T) {
