@@ -385,9 +385,6 @@ func exerciseReplication(ctx context.Context, s *subject) error {
 }
 
 func exerciseNodeStatus(ctx context.Context, s *subject) error {
-	if _, err := s.Nodes.Status(ctx, "pve1"); err != nil {
-		return err
-	}
 	_, err := s.Nodes.Time(ctx, "pve1")
 	return err
 }

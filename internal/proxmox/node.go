@@ -40,19 +40,6 @@ const (
 // Online reports whether the node is a live member of the cluster.
 func (n Node) Online() bool { return n.Status != nodeOffline }
 
-// NodeStatus is a node's state; it needs Sys.Audit on the node. Sizes are in
-// bytes, Uptime in seconds.
-type NodeStatus struct {
-	Memory Space     `json:"memory"`
-	Uptime codec.Int `json:"uptime"`
-}
-
-// Space is how much of something there is, in bytes.
-type Space struct {
-	Total codec.Int `json:"total"`
-	Used  codec.Int `json:"used"`
-}
-
 // Interface is a network interface of a node.
 type Interface struct {
 	Name string
@@ -72,13 +59,6 @@ func (s *NodeService) List(ctx context.Context) ([]Node, error) {
 	var nodes []Node
 	err := s.c.get(ctx, at("nodes"), nil, &nodes)
 	return nodes, err
-}
-
-// Status reads a node's state.
-func (s *NodeService) Status(ctx context.Context, node string) (NodeStatus, error) {
-	var status NodeStatus
-	err := s.c.get(ctx, at("nodes", node, "status"), nil, &status)
-	return status, err
 }
 
 // Version reads the version of one node; it needs no privilege.
@@ -114,18 +94,9 @@ func (s *NodeService) CPUModels(ctx context.Context, node string) ([]string, err
 	return names, nil
 }
 
-// Network lists a node's interfaces.
-func (s *NodeService) Network(ctx context.Context, node string) ([]Interface, error) {
-	return s.interfaces(ctx, node, nil)
-}
-
 // Bridges lists what guests on a node may be attached to: bridges, and the
 // VNets of its software-defined network, as far as the token may use them.
 func (s *NodeService) Bridges(ctx context.Context, node string) ([]Interface, error) {
-	return s.interfaces(ctx, node, url.Values{"type": {"any_bridge"}})
-}
-
-func (s *NodeService) interfaces(ctx context.Context, node string, query url.Values) ([]Interface, error) {
 	var entries []struct {
 		Name      string     `json:"iface"`
 		Type      string     `json:"type"`
@@ -136,7 +107,7 @@ func (s *NodeService) interfaces(ctx context.Context, node string, query url.Val
 		VLANAware codec.Bool `json:"bridge_vlan_aware"`
 		Comments  string     `json:"comments"`
 	}
-	if err := s.c.get(ctx, at("nodes", node, "network"), query, &entries); err != nil {
+	if err := s.c.get(ctx, at("nodes", node, "network"), url.Values{"type": {"any_bridge"}}, &entries); err != nil {
 		return nil, err
 	}
 	interfaces := make([]Interface, len(entries))

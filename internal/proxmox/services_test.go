@@ -115,7 +115,6 @@ func TestNodes(t *testing.T) {
 	pve := newRecordedPVE(t).
 		on("GET /nodes", data(`[{"node":"pve1","ssl_fingerprint":"89:94:62","type":"node","id":"node/pve1","level":"","status":"online"},{"node":"pve2","status":"offline","type":"node"}]`)).
 		on("GET /nodes/pve1/version", data(versionData)).
-		on("GET /nodes/pve1/status", data(`{"pveversion":"pve-manager/9.2.11/14a22df35955d97d","uptime":2658,"memory":{"total":25276059648,"used":1272999936},"rootfs":{"total":270553174016,"used":1},"cpuinfo":{"cpus":2,"model":"AMD EPYC"},"current-kernel":{"release":"6.18.44"}}`)).
 		on("GET /nodes/pve1/network", data(`[{"autostart":1,"active":1,"type":"bridge","cidr":"10.99.0.1/24","bridge_ports":"eth0","iface":"vmbr0","families":["inet"]},
 			{"type":"eth","active":1,"iface":"eth0"},{"iface":"vmbr1","type":"bridge","bridge_vlan_aware":1,"comments":"lab bridge\n"}]`))
 	c := pve.client(t)
@@ -126,11 +125,7 @@ func TestNodes(t *testing.T) {
 	if v, err := c.Nodes.Version(t.Context(), "pve1"); err != nil || !v.AtLeast(9, 2) {
 		t.Errorf("version %v (%v)", v, err)
 	}
-	status, err := c.Nodes.Status(t.Context(), "pve1")
-	if err != nil || status.Memory.Total != 25276059648 || status.Uptime != 2658 {
-		t.Errorf("status %+v (%v)", status, err)
-	}
-	interfaces, err := c.Nodes.Network(t.Context(), "pve1")
+	interfaces, err := c.Nodes.Bridges(t.Context(), "pve1")
 	if err != nil || len(interfaces) != 3 || interfaces[0].Type != "bridge" || interfaces[1].Type == "bridge" || !interfaces[0].Active ||
 		interfaces[2].Active || !interfaces[2].VLANAware || interfaces[2].Comments != "lab bridge" {
 		t.Errorf("interfaces %+v (%v)", interfaces, err)

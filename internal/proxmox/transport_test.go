@@ -39,7 +39,7 @@ func TestAnswerOfPVE(t *testing.T) {
 		on("GET /version", data(versionData)).
 		on("GET /nodes/pve1/qemu/999/config", failure(500, "Configuration file 'nodes/pve1/qemu-server/999.conf' does not exist")).
 		on("GET /cluster/nextid", reply{status: 400, text: "Parameter verification failed.", params: map[string]string{"vmid": "VM 9000 already exists"}}).
-		on("GET /nodes/pve1/status", failure(403, "Permission check failed (/nodes/pve1, Sys.Audit)"))
+		on("GET /nodes/pve1/time", failure(403, "Permission check failed (/nodes/pve1, Sys.Audit)"))
 	c := pve.client(t, func(o *Options) { o.UserAgent = "test/1" })
 	ctx := t.Context()
 	v, err := c.Cluster.Version(ctx)
@@ -61,7 +61,7 @@ func TestAnswerOfPVE(t *testing.T) {
 	if free, err := c.Cluster.VMIDFree(ctx, 9000); free || err != nil {
 		t.Errorf("a taken id is free: %v (%v)", free, err)
 	}
-	if _, err := c.Nodes.Status(ctx, "pve1"); !apierrors.IsPermission(err) {
+	if _, err := c.Nodes.Time(ctx, "pve1"); !apierrors.IsPermission(err) {
 		t.Errorf("a refusal: %v", err)
 	}
 	if n := len(pve.calls()); n != 4 {
