@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"sync"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
@@ -149,52 +148,4 @@ func cloneTarget(lines []string) int {
 		}
 	}
 	return 0
-}
-
-// flight shares one call among all who ask for it before it begins. Who asks
-// while it runs waits for the next one.
-type flight[T any] struct {
-	running sync.Mutex
-
-	mu   sync.Mutex
-	next *flightCall[T]
-}
-
-type flightCall[T any] struct {
-	done  chan struct{}
-	value T
-	err   error
-}
-
-func (f *flight[T]) do(ctx context.Context, fetch func(context.Context) (T, error)) (T, error) {
-	f.mu.Lock()
-	call := f.next
-	if call == nil {
-		call = &flightCall[T]{done: make(chan struct{})}
-		f.next = call
-		// Whoever came first may leave first: the others still need the answer, and
-		// those who come later wait for it to end.
-		go f.run(context.WithoutCancel(ctx), call, fetch)
-	}
-	f.mu.Unlock()
-
-	select {
-	case <-call.done:
-		return call.value, call.err
-	case <-ctx.Done():
-		var zero T
-		return zero, ctx.Err()
-	}
-}
-
-func (f *flight[T]) run(ctx context.Context, call *flightCall[T], fetch func(context.Context) (T, error)) {
-	f.running.Lock()
-	defer f.running.Unlock()
-	f.mu.Lock()
-	f.next = nil
-	f.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, viewTimeout)
-	defer cancel()
-	call.value, call.err = fetch(ctx)
-	close(call.done)
 }

@@ -47,12 +47,10 @@ func (k viewKey[T]) of() viewPlace { return k.place }
 // anyKey is a viewKey of whatever type.
 type anyKey interface{ of() viewPlace }
 
-// viewEntry is one read, under way until done is closed.
+// viewEntry is a read and when it began.
 type viewEntry struct {
+	*sharedRead
 	start time.Time
-	done  chan struct{}
-	value any
-	err   error
 }
 
 func newView(c *Client) *View {
@@ -236,21 +234,16 @@ func (v *View) Seen(kind Kind, node string, vmid int) (config *GuestConfig, seen
 	key := configKey(kind, node, vmid)
 	entry, ok := v.entries[key]
 	v.mu.Unlock()
-	if !ok || !entry.fresh(key, v.c.Clock.Now()) {
+	if !ok || !entry.fresh(key, v.c.Clock.Now()) || !entry.ended() {
 		return nil, false
 	}
-	select {
-	case <-entry.done:
-		config, seen = entry.value.(*GuestConfig)
-		return config, seen && entry.err == nil
-	default:
-		return nil, false
-	}
+	config, seen = entry.value.(*GuestConfig)
+	return config, seen && entry.err == nil
 }
 
 // keep has the view tell what was read without it.
 func keep[T any](v *View, key viewKey[T], value T) {
-	entry := &viewEntry{start: v.c.Clock.Now(), done: make(chan struct{}), value: value}
+	entry := &viewEntry{start: v.c.Clock.Now(), sharedRead: &sharedRead{done: make(chan struct{}), value: value}}
 	close(entry.done)
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -302,40 +295,16 @@ func (v *View) dropPermissions() {
 // shared reads once for all who ask at the same time or within the view's life.
 // An error is told to those who wait and then forgotten.
 func shared[T any](ctx context.Context, v *View, key viewKey[T], load func(context.Context) (T, error)) (T, error) {
-	var value T
-	entry, first := v.entry(key)
-	if first {
-		// The first caller may be cancelled while others still wait.
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), viewTimeout)
-		go func() {
-			defer cancel()
-			value, err := load(ctx)
-			v.finish(key, entry, value, err)
-		}()
-	}
-	select {
-	case <-ctx.Done():
-		return value, ctx.Err()
-	case <-entry.done:
-	}
-	if entry.err == nil {
-		value = entry.value.(T)
-	}
-	return value, entry.err
-}
-
-// entry finds a read that is under way or fresh, or begins one.
-func (v *View) entry(key anyKey) (entry *viewEntry, first bool) {
 	v.mu.Lock()
-	defer v.mu.Unlock()
 	now := v.c.Clock.Now()
-	if entry, ok := v.entries[key]; ok && entry.fresh(key, now) {
-		return entry, false
+	entry, ok := v.entries[key]
+	if !ok || !entry.fresh(key, now) || entry.ended() && entry.err != nil {
+		v.sweep(now)
+		entry = &viewEntry{beginRead(ctx, nil, load), now}
+		v.entries[key] = entry
 	}
-	v.sweep(now)
-	entry = &viewEntry{start: now, done: make(chan struct{})}
-	v.entries[key] = entry
-	return entry, true
+	v.mu.Unlock()
+	return awaitRead[T](ctx, entry.sharedRead)
 }
 
 // sweep forgets what is too old to be told, once in a view's life: a provider that
@@ -353,15 +322,70 @@ func (e *viewEntry) fresh(key anyKey, now time.Time) bool {
 	return now.Sub(e.start) < cmp.Or(key.of().life, viewLife)
 }
 
-func (v *View) finish(key anyKey, entry *viewEntry, value any, err error) {
-	entry.value, entry.err = value, err
-	close(entry.done)
-	if err == nil {
-		return
+// flight shares a read among all who ask before it begins, so that nobody gets an answer
+// that is older than the question. Who asks while it runs waits for the next one.
+type flight[T any] struct {
+	mu      sync.Mutex
+	last    *sharedRead
+	waiting bool // last has not begun.
+}
+
+func (f *flight[T]) do(ctx context.Context, load func(context.Context) (T, error)) (T, error) {
+	f.mu.Lock()
+	if !f.waiting {
+		f.waiting = true
+		f.last = beginRead(ctx, f.last, func(ctx context.Context) (T, error) {
+			f.mu.Lock()
+			f.waiting = false
+			f.mu.Unlock()
+			return load(ctx)
+		})
 	}
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if v.entries[key] == entry {
-		delete(v.entries, key)
+	read := f.last
+	f.mu.Unlock()
+	return awaitRead[T](ctx, read)
+}
+
+// sharedRead is one read for many callers, under way until done is closed.
+type sharedRead struct {
+	done  chan struct{}
+	value any
+	err   error
+}
+
+// beginRead loads once the read before it, if any, has ended. It outlives ctx: the first
+// caller may be cancelled while others still wait.
+func beginRead[T any](ctx context.Context, before *sharedRead, load func(context.Context) (T, error)) *sharedRead {
+	read := &sharedRead{done: make(chan struct{})}
+	go func() {
+		defer close(read.done)
+		if before != nil {
+			<-before.done
+		}
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), viewTimeout)
+		defer cancel()
+		read.value, read.err = load(ctx)
+	}()
+	return read
+}
+
+func awaitRead[T any](ctx context.Context, read *sharedRead) (value T, err error) {
+	select {
+	case <-ctx.Done():
+		return value, ctx.Err()
+	case <-read.done:
+	}
+	if read.err == nil {
+		value = read.value.(T)
+	}
+	return value, read.err
+}
+
+func (r *sharedRead) ended() bool {
+	select {
+	case <-r.done:
+		return true
+	default:
+		return false
 	}
 }
