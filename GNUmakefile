@@ -32,7 +32,7 @@ install: build ## Install both into Go's bin folder and say how to use them
 
 .PHONY: demo
 demo: build ## Apply, change by hand, put back and destroy VMs on the embedded lab
-	scripts/with-cli.sh go run ./internal/demo
+	scripts/with-cli.sh go run ./internal/live -demo
 
 .PHONY: test
 test: ## Run all tests: unit, then acceptance, which run even where the first have failed

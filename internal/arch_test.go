@@ -51,9 +51,8 @@ var arrows = map[string][]string{
 	"pvelab":      {},
 	"acctest":     {"provider", "framework", "privileges", "proxmox", "pvelab"},
 	"bench":       {"acctest", "pvelab", "lifecycle", "proxmox"},
-	"live":        {"acctest"},
+	"live":        {"acctest", "pvelab"},
 	"docgen":      {"provider", "resources", "framework", "privileges", "proxmox"},
-	"demo":        {"acctest", "pvelab", "proxmox"},
 }
 
 // withoutTerraform are the layers that know no Terraform.

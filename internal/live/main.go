@@ -1,8 +1,8 @@
 // Command live tries the provider on the Proxmox VE that PROXMOX_ENDPOINT and its
 // companions name, and ends with a table of what it found. It only reads, unless it
 // is started with -lifecycle: then it also creates, changes and destroys a VM, next
-// to one of the same name that is not the provider's. It runs from the repository's
-// root, after `make build`.
+// to one of the same name that is not the provider's. With -demo it shows the
+// provider at work on the lab instead. It runs from the repository's root, after `make build`.
 package main
 
 import (
@@ -24,10 +24,11 @@ const source = "holdfast/proxmox"
 
 func main() {
 	lifecycle := flag.Bool("lifecycle", false, "create, change and destroy a VM, too")
+	demo := flag.Bool("demo", false, "apply an example on the lab, and touch no real node")
 	flag.Parse()
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := run(ctx, os.Getenv, os.Stdout, *lifecycle)
+	err := run(ctx, *demo, *lifecycle)
 	stop()
 	if err != nil {
 		_, _ = fmt.Fprintln(os.Stderr, "live:", err)
@@ -38,25 +39,26 @@ func main() {
 // errFailed says that a row of the table is not as it should be.
 var errFailed = errors.New("not all is well: see the table")
 
-func run(ctx context.Context, getenv func(string) string, out io.Writer, lifecycle bool) error {
-	node, err := connect(getenv)
-	if err != nil {
-		return err
-	}
+func run(ctx context.Context, demo, lifecycle bool) error {
 	dir, err := os.MkdirTemp("", "proxmox-live-")
 	if err != nil {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
 
-	workspace, err := cli.New(cli.Options{
-		Dir: filepath.Join(dir, "work"), CLI: getenv("TF_CLI_PATH"),
-		Provider: filepath.Join("bin", "terraform-provider-proxmox"), Source: source,
-	})
+	options := cli.Options{Dir: dir, CLI: os.Getenv("TF_CLI_PATH"), Provider: filepath.Join("bin", "terraform-provider-proxmox"), Source: source}
+	if demo {
+		return runDemo(ctx, options, os.Stdout)
+	}
+	node, err := connect(os.Getenv)
 	if err != nil {
 		return err
 	}
-	return try(ctx, node, workspace, out, lifecycle)
+	workspace, err := cli.New(options)
+	if err != nil {
+		return err
+	}
+	return try(ctx, node, workspace, os.Stdout, lifecycle)
 }
 
 // try does all steps and prints the table.

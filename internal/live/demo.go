@@ -1,6 +1,3 @@
-// Command demo shows the provider at work on the embedded lab: a real apply, an
-// empty second plan, a change by hand that the plan finds, and a destroy. It
-// runs from the repository's root, after `make build`.
 package main
 
 import (
@@ -8,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -20,21 +16,10 @@ import (
 )
 
 const (
-	source  = "holdfast/proxmox"
 	example = "examples/demo/main.tf"
 	// speed shortens the lab's clones and boots to a fraction of a second.
 	speed = 20
 )
-
-func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
-	err := run(ctx, os.Stdout)
-	stop()
-	if err != nil {
-		_, _ = fmt.Fprintln(os.Stderr, "demo:", err)
-		os.Exit(1)
-	}
-}
 
 // demo is one run: the lab, an operator's hand in it, and the CLI.
 type demo struct {
@@ -44,22 +29,23 @@ type demo struct {
 	workspace *cli.Workspace
 }
 
-func run(ctx context.Context, out io.Writer) error {
+// runDemo shows the provider at work on the lab: an apply, an empty second plan, a change
+// by hand that the plan finds, and a destroy.
+func runDemo(ctx context.Context, options cli.Options, out io.Writer) error {
 	if err := cli.Forget("PROXMOX_"); err != nil {
 		return err
 	}
-	dir, err := os.MkdirTemp("", "proxmox-demo-")
+	lab, err := pvelab.New(pvelab.Options{Speed: speed})
 	if err != nil {
 		return err
 	}
-	defer func() { _ = os.RemoveAll(dir) }()
-
-	d := &demo{out: out}
-	if err := d.startLab(); err != nil {
+	if err := lab.Start(); err != nil {
 		return err
 	}
-	defer func() { _ = d.lab.Close() }()
-	if err := d.prepare(dir); err != nil {
+	defer func() { _ = lab.Close() }()
+	d := &demo{out: out, lab: lab}
+	d.say("The lab plays a Proxmox VE cluster of three nodes at %s.", lab.URL())
+	if err := d.prepare(options); err != nil {
 		return err
 	}
 
@@ -75,23 +61,9 @@ func run(ctx context.Context, out io.Writer) error {
 	return nil
 }
 
-func (d *demo) startLab() error {
-	lab, err := pvelab.New(pvelab.Options{Speed: speed})
-	if err != nil {
-		return err
-	}
-	d.lab = lab
-	if err := lab.Start(); err != nil {
-		return err
-	}
-	d.say("The lab plays a Proxmox VE cluster of three nodes at %s.", lab.URL())
-
-	return nil
-}
-
-func (d *demo) prepare(dir string) error {
+func (d *demo) prepare(options cli.Options) error {
 	id, secret := d.lab.Token("full")
-	ca := filepath.Join(dir, "ca.pem")
+	ca := filepath.Join(options.Dir, "ca.pem")
 	if err := os.WriteFile(ca, d.lab.CAPEM(), 0o600); err != nil {
 		return err
 	}
@@ -105,18 +77,13 @@ func (d *demo) prepare(dir string) error {
 	if err != nil {
 		return err
 	}
-	d.workspace, err = cli.New(cli.Options{
-		Dir:      filepath.Join(dir, "work"),
-		CLI:      os.Getenv("TF_CLI_PATH"),
-		Provider: filepath.Join("bin", "terraform-provider-proxmox"),
-		Source:   source,
-		Output:   func(line []byte) { _, _ = d.out.Write(line) },
-		Env: []string{
-			"PROXMOX_ENDPOINT=" + d.lab.URL(), "PROXMOX_CA_FILE=" + ca,
-			"PROXMOX_TOKEN_ID=" + id, "PROXMOX_TOKEN_SECRET=" + secret,
-			"PROXMOX_NODE=pve1", "PROXMOX_VMID_RANGE=20000-20999",
-		},
-	})
+	options.Output = func(line []byte) { _, _ = d.out.Write(line) }
+	options.Env = []string{
+		"PROXMOX_ENDPOINT=" + d.lab.URL(), "PROXMOX_CA_FILE=" + ca,
+		"PROXMOX_TOKEN_ID=" + id, "PROXMOX_TOKEN_SECRET=" + secret,
+		"PROXMOX_NODE=pve1", "PROXMOX_VMID_RANGE=20000-20999",
+	}
+	d.workspace, err = cli.New(options)
 	if err != nil {
 		return err
 	}
