@@ -108,6 +108,10 @@ race: ## Run the unit tests of all that works concurrently under the race detect
 lint: ## Check style and the import arrows
 	$(TOOL) golangci-lint run --allow-serial-runners
 
+.PHONY: vuln
+vuln: ## Look for known weaknesses in the code that is called (asks Go's database of them)
+	go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
+
 .PHONY: fmt
 fmt: ## Format the Go code
 	$(TOOL) golangci-lint fmt

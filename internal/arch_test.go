@@ -188,6 +188,24 @@ func TestOnePlaceMakesPaths(t *testing.T) {
 	}
 }
 
+// TestActionsArePinned holds that no workflow runs what the owner of a tag may replace.
+func TestActionsArePinned(t *testing.T) {
+	t.Parallel()
+
+	workflows, err := fs.Glob(os.DirFS(root), ".github/workflows/*.yml")
+	if err != nil || len(workflows) == 0 {
+		t.Fatalf("there are no workflows (%v): this test looks in the wrong place", err)
+	}
+	used, pinned := regexp.MustCompile(`uses: \S+`), regexp.MustCompile(`@[0-9a-f]{40}$`)
+	for _, file := range workflows {
+		for _, action := range used.FindAll(read(t, file), -1) {
+			if !pinned.Match(action) {
+				t.Errorf("%s %s: name the commit", file, action)
+			}
+		}
+	}
+}
+
 var (
 	generated     = regexp.MustCompile(`(?m)^// Code generated .* DO NOT EDIT\.$`)
 	sourceAddress = regexp.MustCompile(`source\s*=\s*"([^"]*/proxmox)"`)
