@@ -110,6 +110,16 @@ func TestSignInTellsTheVersion(t *testing.T) {
 	}
 }
 
+// TestNodeOfUnknownStatus: a node that has just booted calls the others unknown until their
+// next broadcast, though they run.
+func TestNodeOfUnknownStatus(t *testing.T) {
+	t.Parallel()
+	pve := newRecordedPVE(t).on("GET /nodes", data(`[{"node":"pve1","status":"online"},{"node":"pve2","status":"unknown"}]`))
+	if nodes, err := pve.client(t).Nodes.List(t.Context()); err != nil || len(nodes) != 2 || !nodes[1].Online() {
+		t.Errorf("nodes %+v (%v)", nodes, err)
+	}
+}
+
 func TestNodes(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t).

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -127,6 +128,11 @@ func TestUnknownVolumes(t *testing.T) {
 	}
 	if want := []string{"mp1=l:vm-1-disk-2,mp=/b", "unused0=l:vm-1-disk-3"}; !slices.Equal(unknown.Disks, want) {
 		t.Errorf("got %v, want %v", unknown.Disks, want)
+	}
+	for _, want := range []string{"still its own: unused0=", "put there: mp1=", "to detach it is not enough"} {
+		if !strings.Contains(err.Error(), want) {
+			t.Errorf("%q is not said: %v", want, err)
+		}
 	}
 	allowed := destroyGroup.Object(map[string]attr.Value{
 		"unknown_disks": types.StringValue("destroy"), "unreferenced_disks": types.BoolValue(false), "purge": types.BoolValue(false),
