@@ -112,6 +112,10 @@ lint: ## Check style and the import arrows
 vuln: ## Look for known weaknesses in the code that is called (asks Go's database of them)
 	go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
 
+.PHONY: size
+size: ## Count packages, files and lines (REV=v1.0.0 for another commit)
+	@scripts/size.sh $(REV)
+
 .PHONY: fmt
 fmt: ## Format the Go code
 	$(TOOL) golangci-lint fmt
