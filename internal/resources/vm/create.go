@@ -68,35 +68,3 @@ func (a *vmApply) finish(ctx context.Context) error {
 	}
 	return a.Complete(ctx)
 }
-
-// wait waits for what wait_for names, in a guest that was started.
-func (a *vmApply) wait(ctx context.Context) error {
-	if !a.Started || a.Status() != guests.PowerRunning {
-		return nil
-	}
-	switch a.Plan.Text("wait_for") {
-	case waitAgent:
-		return guests.Poll(ctx, "the guest agent", func() (bool, error) {
-			err := a.Client.VMs.AgentPing(ctx, a.Guest.Node, a.Guest.VMID)
-			return err == nil, err
-		})
-	case waitCloudInit:
-		return guests.Poll(ctx, "cloud-init in the guest", func() (bool, error) {
-			return a.Client.VMs.CloudInitDone(ctx, a.Guest.Node, a.Guest.VMID)
-		})
-	case guests.WaitAddresses:
-		return guests.Poll(ctx, "the VM's addresses", func() (bool, error) {
-			found, err := askAddresses(ctx, a.Client, a.Latest, a.Plan)
-			return found.Complete(), err
-		})
-	}
-	return nil
-}
-
-// save writes what was planned, and what was found out, into the state.
-func (a *vmApply) save(ctx context.Context, finished bool) {
-	state := a.Result(ctx, finished)
-	a.saveSeed(ctx, state)
-	guests.Settle(state, "status", shownStatus(a.Status(), state))
-	a.Save(ctx, state)
-}
