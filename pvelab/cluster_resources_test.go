@@ -18,11 +18,12 @@ func element(data any, id string) map[string]any {
 	return nil
 }
 
-// silentLab is a lab of three nodes whose pvestatd speaks only when told.
+// silentLab is a lab of three nodes whose pvestatd speaks only when told. What it has
+// told does not grow old, however long the test takes.
 func silentLab(t *testing.T) (*Lab, *client) {
 	t.Helper()
 	l := startLab(t, Options{})
-	l.locked(func() { l.statdHangs = true })
+	l.locked(func() { l.statdDelayed = true })
 	return l, rootClient(t, l)
 }
 
@@ -64,14 +65,9 @@ func TestStatdBroadcastsByItself(t *testing.T) {
 	l := startLab(t, Options{Standalone: true, Speed: 1000})
 	c := rootClient(t, l)
 	l.locked(func() { l.guests[110] = newGuest("qemu", 110, "pve1") })
-	deadline := time.Now().Add(10 * time.Second)
-	for time.Now().Before(deadline) {
-		if element(c.call("GET", "/cluster/resources", nil).data, "qemu/110")["status"] == "stopped" {
-			return
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
-	t.Error("the guest stays unknown")
+	eventually(t, "the broadcast", func() bool {
+		return element(c.call("GET", "/cluster/resources", nil).data, "qemu/110")["status"] == "stopped"
+	})
 }
 
 // TestABusyLabForgetsNoNode: its clock goes on while its rounds come late.
@@ -221,7 +217,7 @@ func TestBridges(t *testing.T) {
 func TestNodeAfterItsBoot(t *testing.T) {
 	t.Parallel()
 	l, c := vmLab(t, Options{})
-	l.locked(func() { l.statdHangs = true })
+	l.locked(func() { l.statdDelayed = true })
 	for _, online := range []bool{false, true} {
 		if err := l.Faults().setOnline("pve2", online); err != nil {
 			t.Fatal(err)

@@ -223,7 +223,7 @@ func stop(r *replay) { r.lab.clock.Freeze() }
 // configuration is complete but for the other disks.
 func cloneStarted(vmid int) step {
 	return func(r *replay) {
-		r.stepUntil(func() (done bool) {
+		stepUntil(r.t, r.lab.clock, func() (done bool) {
 			r.lab.locked(func() { done = r.lab.guests[vmid] != nil && r.lab.guests[vmid].conf["memory"] != "" })
 			return done
 		})
@@ -237,24 +237,33 @@ func interruptClone(r *replay) {
 		tasksOver(r)
 		return
 	}
-	r.stepUntil(func() bool {
+	stepUntil(r.t, r.lab.clock, func() bool {
 		return slices.ContainsFunc(r.lab.tasks.busy(), func(t *task) bool { return t.wrote("Formatting ") })
 	})
 }
 
 // stepUntil lets whoever sleeps pass one sleep at a time, and leaves the lab's
 // time frozen once something is the case.
-func (r *replay) stepUntil(done func() bool) {
-	r.lab.clock.Freeze()
-	for range 30000 {
-		if done() {
-			return
+func stepUntil(t *testing.T, clock *Clock, done func() bool) {
+	t.Helper()
+	clock.Freeze()
+	eventually(t, "what the clock is stepped for", func() bool {
+		// Only who has waited before the look may pass, or it would be a step too many.
+		later := make(chan struct{})
+		clock.mu.Lock()
+		earlier := clock.thawed
+		clock.thawed = later
+		clock.mu.Unlock()
+		if !done() {
+			close(earlier)
+			return false
 		}
-		r.lab.clock.Thaw()
-		r.lab.clock.Freeze()
-		time.Sleep(2 * time.Millisecond)
-	}
-	r.t.Errorf("topic %s: what was waited for does not happen", r.topic.id)
+		go func() {
+			<-later
+			close(earlier)
+		}()
+		return true
+	})
 }
 
 // tasksOver waits until no task is at work.

@@ -118,12 +118,14 @@ func TestClockSkewShows(t *testing.T) {
 	t.Parallel()
 	l := startLab(t, Options{})
 	l.Clock().Skew(48 * time.Hour)
+	skewed := func() string { return fmt.Sprintf("%08X", time.Now().Add(48*time.Hour).Unix()) }
+	from := skewed()
 	l.mu.Lock()
 	upid := l.startTask(nil, "pve1", "test", "1", func(*task) error { return nil })
 	l.mu.Unlock()
 	stamp := strings.Split(upid, ":")[4]
-	if want := fmt.Sprintf("%08X", time.Now().Add(48*time.Hour).Unix()); stamp[:6] != want[:6] {
-		t.Errorf("start time %s, want about %s", stamp, want)
+	if to := skewed(); stamp < from || stamp > to {
+		t.Errorf("start time %s, want %s to %s", stamp, from, to)
 	}
 }
 

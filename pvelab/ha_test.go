@@ -121,6 +121,7 @@ func TestHARecovers(t *testing.T) {
 		l.locked(func() { node, running = l.guests[100].node, l.guests[100].run != nil })
 		return node == "pve3" && running
 	})
+	eventually(t, "the end of the recovery", func() bool { return other.service("vm:100")["state"] == "started" })
 	list := element(other.must("GET", "/cluster/resources", "type=vm"), "qemu/100")
 	if list["hastate"] != "started" || list["node"] != "pve3" {
 		t.Errorf("listed as %v", list)

@@ -10,6 +10,7 @@ import (
 func TestRestartDaemons(t *testing.T) {
 	t.Parallel()
 	l, c := vmLab(t, Options{Speed: 50})
+	l.clock.Freeze()
 	if err := l.Faults().RestartDaemons("pve2"); err != nil {
 		t.Fatal(err)
 	}
@@ -22,7 +23,7 @@ func TestRestartDaemons(t *testing.T) {
 	if got := status(c.must("GET", "/nodes"), "node/pve2"); got != "online" {
 		t.Errorf("the node is %v", got)
 	}
-	time.Sleep(l.clock.scale(restartTime))
+	l.clock.Thaw()
 	eventually(t, "the end of the restart", func() bool {
 		a, err := c.through(l, "pve2").try("GET", "/nodes/pve2/qemu", nil)
 		return err == nil && a.status == http.StatusOK

@@ -56,6 +56,7 @@ func TestShutdown(t *testing.T) {
 				c.boot(l, "100")
 			} else {
 				c.start("100")
+				l.locked(func() { l.guests[100].run.booted = l.clock.Now().Add(time.Hour) })
 			}
 			if exit := c.task("POST", "/nodes/pve1/qemu/100/status/shutdown", tc.params...); exit != tc.exit {
 				t.Errorf("ends with %q", exit)
@@ -290,7 +291,6 @@ func TestShutdownHoldsTheLockFile(t *testing.T) {
 	if exit := c.task("POST", "/nodes/pve1/qemu/100/status/stop"); exit != text {
 		t.Errorf("a stop meanwhile ends with %q", exit)
 	}
-	l.Faults().Release(held)
 	c.must("POST", "/nodes/pve1/qemu/100/status/stop", "overrule-shutdown=1")
 	if exit := c.exit(upid); exit != "received interrupt" {
 		t.Errorf("the overruled shutdown ends with %q", exit)

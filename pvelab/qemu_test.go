@@ -305,20 +305,17 @@ func TestCloneInProgress(t *testing.T) {
 
 func TestCloneShowsItsDescriptionBeforeItEnds(t *testing.T) {
 	t.Parallel()
-	_, c := vmLab(t, Options{Speed: 10})
+	l, c := vmLab(t, Options{})
 	c.template("ide2=local:cloudinit")
+	l.clock.Freeze()
 	upid, _ := c.call("POST", "/nodes/pve1/qemu/9000/clone", form("newid=101", "description=marker", "full=1")).data.(string)
-	seen := false
-	for range 60000 {
-		a := c.call("GET", "/nodes/pve1/qemu/101/config", nil)
-		conf, _ := a.data.(map[string]any)
-		seen = conf["lock"] == "clone" && conf["description"] == "marker" && conf["scsi0"] == nil && conf["ide2"] != nil
-		if seen {
-			break
-		}
-		time.Sleep(time.Millisecond)
-	}
-	if !seen {
+	var conf map[string]any
+	stepUntil(t, l.clock, func() bool {
+		conf, _ = c.call("GET", "/nodes/pve1/qemu/101/config", nil).data.(map[string]any)
+		return conf["ide2"] != nil
+	})
+	l.clock.Thaw()
+	if conf["lock"] != "clone" || conf["description"] != "marker" || conf["scsi0"] != nil {
 		t.Error("after the first drive the clone does not show its description under the lock")
 	}
 	if exit := c.exit(upid); exit != "OK" {

@@ -127,7 +127,7 @@ func TestContentComesInRandomOrder(t *testing.T) {
 func TestDeletingAVolume(t *testing.T) {
 	t.Parallel()
 	// The 30 seconds that a deletion is waited for have to do on a busy machine too.
-	l := startLab(t, Options{Standalone: true, Speed: 10})
+	l := startLab(t, Options{Standalone: true, Speed: 1})
 	l.locked(func() {
 		s := l.addStorage("s-a", "dir", 1<<40, map[string]string{"path": "/a", "content": "iso"})
 		for _, name := range []string{"iso/x.iso", "iso/y.iso"} {

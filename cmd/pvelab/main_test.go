@@ -39,7 +39,7 @@ func (p *page) String() string {
 func variables(t *testing.T, out *page) map[string]string {
 	t.Helper()
 	re := regexp.MustCompile(`(?m)^export (\w+)='(.*)'$`)
-	for range 1000 {
+	for range 12000 {
 		if strings.Contains(out.String(), "PVELAB_ADMIN_TOKEN") {
 			vars := map[string]string{}
 			for _, m := range re.FindAllStringSubmatch(out.String(), -1) {
