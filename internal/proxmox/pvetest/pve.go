@@ -373,21 +373,33 @@ func (Hurry) Sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// SwiftClock runs a hundred times as fast as the machine's.
-type SwiftClock struct{ start time.Time }
+// SwiftClock waits a hundredth of what it is asked to, and skips the rest. Between waits
+// it goes as the machine's does, so that a slow call does not count a hundredfold.
+type SwiftClock struct {
+	mu      sync.Mutex
+	skipped time.Duration
+}
 
 // NewSwiftClock begins at the machine's time.
-func NewSwiftClock() SwiftClock { return SwiftClock{time.Now()} }
+func NewSwiftClock() *SwiftClock { return &SwiftClock{} }
 
-// Now is the clock's time.
-func (s SwiftClock) Now() time.Time { return s.start.Add(100 * time.Since(s.start)) }
+// Now is the machine's time and what was skipped.
+func (s *SwiftClock) Now() time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Now().Add(s.skipped)
+}
 
-// Sleep waits for a hundredth.
-func (SwiftClock) Sleep(ctx context.Context, d time.Duration) error {
+// Sleep lets d pass, or returns the error of ctx. Waits at the same time do not add up.
+func (s *SwiftClock) Sleep(ctx context.Context, d time.Duration) error {
+	end := s.Now().Add(d)
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-time.After(d / 100):
-		return nil
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.skipped = max(s.skipped, time.Until(end))
+	return nil
 }
