@@ -165,6 +165,19 @@ func TestFenceNodeFails(t *testing.T) {
 	}
 }
 
+// pollClock tells when a fence has looked in vain, and pauses.
+type pollClock struct {
+	proxmox.SystemClock
+	atPause func()
+}
+
+func (c *pollClock) Sleep(ctx context.Context, d time.Duration) error {
+	if d == fencePoll && c.atPause != nil {
+		c.atPause()
+	}
+	return c.SystemClock.Sleep(ctx, d)
+}
+
 // TestFenceNodeStaysOn: a node that was asked to shut down and does not leave the
 // cluster, or that nobody tells of.
 func TestFenceNodeStaysOn(t *testing.T) {
@@ -172,15 +185,16 @@ func TestFenceNodeStaysOn(t *testing.T) {
 
 	for says, status := range map[string]pvelab.Fault{
 		"is still online":                          {Method: "POST", Path: "/nodes/pve2/status", Status: 200},
-		"whether node pve2 is still online cannot": {Method: "GET", Path: "/cluster/status", Status: 500, Text: "no status", Skip: 2},
+		"whether node pve2 is still online cannot": {Method: "GET", Path: "/cluster/status", Status: 500, Text: "no status"},
 	} {
-		b := newFenceBench(t, "9.2")
+		clock := &pollClock{}
+		b := newFenceBench(t, "9.2", func(o *proxmox.Options) { o.Clock = clock })
 		b.vm(t, "pve2", 101, nil)
-		b.fault(t, status)
 		ctx, cancel := context.WithCancel(t.Context())
 		_, _, err := Fence(ctx, b.client, Request{Action: Shutdown, Node: "pve2", Foreign: true, Progress: func(line string) {
 			if strings.HasPrefix(line, "shutting node") {
-				time.AfterFunc(time.Second, cancel) // When the node was asked to.
+				b.fault(t, status)
+				clock.atPause = cancel
 			}
 		}})
 		cancel()

@@ -170,7 +170,7 @@ func TestGuestsOfADeadNodeAreUnknown(t *testing.T) {
 func (b *fenceBench) listed(t *testing.T, vmid int, status string) {
 	t.Helper()
 
-	for range 1000 {
+	for range 6000 {
 		resources, err := b.client.Cluster.Resources(t.Context(), "vm")
 		pvetest.NoError(t, err)
 		for _, r := range resources {

@@ -260,14 +260,15 @@ func writeTruncated(w *bufio.Writer) {
 func TestCancelledBeforeAndAfterSending(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
+	returned := make(chan struct{})
 	pve := newRecordedPVE(t)
 	pve.on("POST /pools", reply{status: 200, data: "null", before: func() {
 		cancel()
-		<-ctx.Done()
-		time.Sleep(20 * time.Millisecond)
+		<-returned
 	}})
 	c := pve.client(t)
 	err := c.Pools.Create(ctx, "x", "")
+	close(returned)
 	if !apierrors.IsLostAnswer(err) || !errors.Is(err, context.Canceled) {
 		t.Errorf("cancelled while PVE was at work: %v", err)
 	}

@@ -111,6 +111,14 @@ func (p *Proxy) MendAll() {
 	p.faults = nil
 }
 
+// Paused does something while no call is with PVE: it waits for those that are, and
+// keeps new ones waiting.
+func (p *Proxy) Paused(do func()) {
+	p.passing.Lock()
+	defer p.passing.Unlock()
+	do()
+}
+
 // Hits is how often the fault has happened.
 func (b *Broken) Hits() int {
 	b.proxy.mu.Lock()

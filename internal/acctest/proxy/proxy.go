@@ -38,6 +38,8 @@ type Proxy struct {
 	identity *identity
 	listener net.Listener
 	running  sync.WaitGroup
+	// passing is shared by the calls that are with PVE.
+	passing sync.RWMutex
 
 	mu     sync.Mutex
 	away   bool
@@ -217,6 +219,8 @@ func (p *Proxy) exchange(client, pve *side) error {
 	}
 	ends := request.Close
 	pass := func() ([]byte, error) {
+		p.passing.RLock()
+		defer p.passing.RUnlock()
 		if _, err := pve.Write(client.raw.Bytes()); err != nil {
 			return nil, err
 		}

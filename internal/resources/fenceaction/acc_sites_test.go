@@ -79,7 +79,7 @@ func TestAccFence_twoSites(t *testing.T) {
 		_, err := apply("dc1")
 		done <- err
 	}()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
 	acctest.Must(t, dc2.Lab.Faults().Reached(ctx, held))
 	select {

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/byhand"
@@ -131,10 +130,10 @@ func TestAccVM_tokenRotated(t *testing.T) {
 	issue()
 	a := startTwenty(t, target, connection)
 	// Lest a call come while there is no token at all.
-	paused := target.Proxy.Break(proxy.Fault{Times: -1, Delay: time.Hour})
-	revoke()
-	issue()
-	paused.Mend()
+	target.Proxy.Paused(func() {
+		revoke()
+		issue()
+	})
 	a.succeeds(t)
 	acctest.MustRun(t, a.workspace, "destroy", "-auto-approve")
 

@@ -11,10 +11,10 @@ import (
 	"terraform-provider-proxmox/internal/acctest/proxy"
 )
 
-// eventually polls until the condition holds, for a minute at most.
+// eventually polls until the condition holds, for five minutes at most.
 func eventually(t *testing.T, what string, condition func() bool) {
 	t.Helper()
-	deadline := time.Now().Add(time.Minute)
+	deadline := time.Now().Add(5 * time.Minute)
 	for !condition() {
 		if time.Now().After(deadline) {
 			t.Fatalf("waited in vain: %s", what)

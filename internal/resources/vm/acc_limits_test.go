@@ -63,7 +63,17 @@ func TestAccVM_crowdedStorage(t *testing.T) {
 	workspace := target.Workspace(t)
 	acctest.Must(t, workspace.Write(several(target, number)))
 	target.Lab.Faults().CrowdStorage(storage, 2)
-	output := acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	// On a busy machine each clone may be done before the next one is asked for.
+	held, err := target.Lab.Faults().AddTask(pvelab.TaskFault{Type: "qmclone", Hold: true, Times: 2})
+	acctest.Must(t, err)
+	process, err := workspace.Start(t.Context(), applyArgs...)
+	acctest.Must(t, err)
+	eventually(t, "a clone is refused", func() bool { return target.Lab.Faults().Refused(storage) > 0 })
+	target.Lab.Faults().Release(held)
+	output, err := process.Wait()
+	if err != nil {
+		t.Fatal(err, output)
+	}
 	said(t, output, fmt.Sprintf("%d added", number))
 	if strings.Contains(output, "got lock request timeout") || strings.Contains(output, "held the lock") {
 		t.Errorf("a lock was shown:\n%s", output)
