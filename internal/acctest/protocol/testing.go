@@ -25,12 +25,30 @@ func EachVersion(t *testing.T, test func(t *testing.T, version string)) {
 	}
 }
 
+// Outlast is for a timeout that has to run out while something is waited for. No time is
+// sure to take a busy machine there, so each attempt gets a longer one, until one reports
+// that it has come so far. Each attempt needs a lab of its own.
+func Outlast(t testing.TB, attempt func(timeout string) (waited bool)) {
+	t.Helper()
+
+	for _, timeout := range []string{"2s", "4s", "8s", "12s", "16s", "24s", "32s", "48s"} {
+		if attempt(timeout) {
+			return
+		}
+		t.Logf("%s did not run out in the wait", timeout)
+	}
+	t.Error("the time never runs out in the wait")
+}
+
+// Mention reports whether a diagnostic says these words.
+func (d Diagnostics) Mention(words string) bool { return strings.Contains(d.String(), words) }
+
 // Says fails the test for each of the words that no diagnostic says.
 func (d Diagnostics) Says(t testing.TB, words ...string) {
 	t.Helper()
 
 	for _, each := range words {
-		if !strings.Contains(d.String(), each) {
+		if !d.Mention(each) {
 			t.Errorf("nothing says %q: %s", each, d)
 		}
 	}
@@ -65,4 +83,14 @@ func (l *Lab) Spoil(t testing.TB, fault pvelab.Fault) (mend func()) {
 	id, err := l.Faults().Add(fault)
 	must(t, err)
 	return func() { l.Faults().Remove(id) }
+}
+
+// Hold stops a task in its middle, and returns the number of that fault.
+func (l *Lab) Hold(t testing.TB, task pvelab.TaskFault) int {
+	t.Helper()
+
+	task.Hold = true
+	id, err := l.Faults().AddTask(task)
+	must(t, err)
+	return id
 }

@@ -1,6 +1,7 @@
 package fence_test
 
 import (
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -145,20 +146,22 @@ func TestFenceActionInterrupted(t *testing.T) {
 func TestFenceActionFails(t *testing.T) {
 	t.Parallel()
 
-	bothVersions(t, func(t *testing.T, lab *protocol.Lab) {
+	protocol.EachVersion(t, func(t *testing.T, version string) {
+		lab := newLab(t, version)
 		_, err := lab.Faults().AddTask(pvelab.TaskFault{Type: "qmstop", Exit: "unable to read PID file", Log: []string{"trying to stop"}})
 		protocol.Must(t, err)
 		progress, diagnostics := lab.InvokeAction(t, "proxmox_fence", stop)
 		has(t, progress, "stopping VM 101 on pve2")
 		diagnostics.Errors().Says(t, "unable to read PID file", "trying to stop", "Nothing is stopped by now")
 
-		_, err = lab.Faults().AddTask(pvelab.TaskFault{Type: "qmstop", Hold: true})
-		protocol.Must(t, err)
-		late := protocol.Object{"timeout": "1s"}
-		for name, value := range stop {
-			late[name] = value
-		}
-		_, diagnostics = lab.InvokeAction(t, "proxmox_fence", late)
+		protocol.Outlast(t, func(timeout string) bool {
+			lab = newLab(t, version)
+			lab.Hold(t, pvelab.TaskFault{Type: "qmstop"})
+			late := maps.Clone(stop)
+			late["timeout"] = timeout
+			_, diagnostics = lab.InvokeAction(t, "proxmox_fence", late)
+			return diagnostics.Mention("may still be running")
+		})
 		diagnostics.Errors().Says(t, "may still be running", "deadline", "Nothing is stopped by now")
 		if got := status(t, lab, 101); got != "running" {
 			t.Errorf("the VM is %s", got)

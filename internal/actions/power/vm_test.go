@@ -152,29 +152,32 @@ func TestPowerPlan(t *testing.T) {
 func TestPowerFails(t *testing.T) {
 	t.Parallel()
 
-	bothVersions(t, func(t *testing.T, lab *protocol.Lab) {
-		start := protocol.Object{"command": "start", "vmid": 20000, "timeout": "1s"}
-		fails := func(fault pvelab.TaskFault, wanted ...string) {
+	protocol.EachVersion(t, func(t *testing.T, version string) {
+		var progress []string
+		var diagnostics protocol.Diagnostics
+		start := func(fault pvelab.TaskFault, timeout string) {
+			lab := newLab(t, version)
+			_, err := lab.Faults().AddTask(fault)
+			protocol.Must(t, err)
+			progress, diagnostics = lab.InvokeAction(t, "proxmox_vm_power", protocol.Object{"command": "start", "vmid": 20000, "timeout": timeout})
+		}
+		failed := func(wanted ...string) {
 			t.Helper()
-			id, err := lab.Faults().AddTask(fault)
-			if err != nil {
-				t.Fatal(err)
-			}
-			progress, diagnostics := lab.InvokeAction(t, "proxmox_vm_power", start)
-			lab.Faults().Remove(id)
 			if !slices.Contains(progress, "start VM 20000 on pve2") {
 				t.Errorf("progress is %q", progress)
 			}
-			for _, want := range wanted {
-				if !strings.Contains(diagnostics.Errors().String(), want) {
-					t.Errorf("nothing says %q: %s", want, diagnostics)
-				}
-			}
+			diagnostics.Errors().Says(t, wanted...)
 		}
-		fails(pvelab.TaskFault{Type: "qmstart", Exit: "start failed: QEMU exited with code 1", Log: []string{"kvm: no such bridge"}}, "QEMU exited", "no such bridge")
-		fails(pvelab.TaskFault{Type: "qmstart", Hold: true}, "may still be running", "deadline")
+		start(pvelab.TaskFault{Type: "qmstart", Exit: "start failed: QEMU exited with code 1", Log: []string{"kvm: no such bridge"}}, "5m")
+		failed("QEMU exited", "no such bridge")
+		protocol.Outlast(t, func(timeout string) bool {
+			start(pvelab.TaskFault{Type: "qmstart", Hold: true}, timeout)
+			return diagnostics.Mention("may still be running")
+		})
+		failed("may still be running", "deadline")
 	})
 	lab := newLab(t, "9.2")
+	lab.Hold(t, pvelab.TaskFault{Type: "qmstart"}) // Lest it be done before the interruption.
 	start := protocol.Object{"command": "start", "vmid": 20000}
 	if _, diagnostics := lab.InterruptAction(t, "proxmox_vm_power", start, func(string) bool { return true }); !strings.Contains(diagnostics.Errors().String(), "context canceled") {
 		t.Errorf("it is not interrupted: %s", diagnostics)

@@ -252,7 +252,7 @@ func TestAccFence_halfway(t *testing.T) {
 	ctx := context.Background()
 	workspace := target.Workspace(t)
 	const unfence = "unfence_on_destroy = true\ntimeout = %q"
-	acctest.Must(t, workspace.Write(target.stop(fmt.Sprintf(unfence, "2s"))))
+	acctest.Must(t, workspace.Write(target.stop(fmt.Sprintf(unfence, "20s")))) // A busy machine has to get to the stop.
 	held, err := target.Lab.Faults().AddTask(pvelab.TaskFault{Type: "qmstop", Hold: true})
 	acctest.Must(t, err)
 	output, err := workspace.Apply(ctx)

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
@@ -121,6 +123,41 @@ func TestFenceLapseIsTold(t *testing.T) {
 	})
 }
 
+// outlasted is a fence whose time has run out where it says these words. prepare sees to it
+// that it has to wait there.
+func outlasted(t *testing.T, version string, config protocol.Object, prepare func(*bench, *protocol.Resource), words ...string) (b *bench, fence *protocol.Resource) {
+	t.Helper()
+
+	var diagnostics protocol.Diagnostics
+	protocol.Outlast(t, func(timeout string) bool {
+		b = newBench(t, version)
+		fence = b.Manage(t, "proxmox_fence_action")
+		prepare(b, fence)
+		config["timeout"] = timeout
+		diagnostics = fence.Apply(t, config)
+		return !slices.ContainsFunc(words, func(each string) bool { return !diagnostics.Mention(each) })
+	})
+	diagnostics.Says(t, words...)
+	return b, fence
+}
+
+// release lets the tasks that are held go on, and waits for their end: they have their
+// guests' locks.
+func (b *bench) release(t *testing.T) {
+	t.Helper()
+
+	b.Faults().Clear()
+	for range 6000 {
+		var active []any
+		protocol.Must(t, b.Hand.Call(t.Context(), http.MethodGet, "/nodes/pve2/tasks", byhand.Params{"source": "active"}, &active))
+		if len(active) == 0 {
+			return
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
+	t.Fatal("the tasks do not end")
+}
+
 // TestFenceFailsHalfway has a fence run out of time when it has begun: what it
 // took stays in state, the next one goes on from there, nothing is started in
 // between, and all of it is brought back in the end. With create_before_destroy
@@ -131,20 +168,16 @@ func TestFenceFailsHalfway(t *testing.T) {
 	for createFirst, remembered := range map[bool]string{false: "vm 101 , vm 102", true: ""} {
 		t.Run(fmt.Sprintf("create first %t", createFirst), func(t *testing.T) {
 			t.Parallel()
-			b := newBench(t, "9.2")
-			b.make(t, 102)
-			held, err := b.Faults().AddTask(pvelab.TaskFault{Type: "qmshutdown", ID: "102", Hold: true})
-			protocol.Must(t, err)
-			config := protocol.Object{
-				"action": "node.stop-guests", "node": "pve2", "foreign": true, "unfence_on_destroy": true, "timeout": "2s", "guest_timeout": "30s",
-			}
-			fence := b.Manage(t, "proxmox_fence_action")
-			fence.Apply(t, config).Says(t, "it could not be proven", "Stopped by now, and left so: VM 101")
+			config := protocol.Object{"action": "node.stop-guests", "node": "pve2", "foreign": true, "unfence_on_destroy": true, "guest_timeout": "30s"}
+			b, fence := outlasted(t, "9.2", config, func(b *bench, _ *protocol.Resource) {
+				b.make(t, 102)
+				b.Hold(t, pvelab.TaskFault{Type: "qmshutdown", ID: "102"})
+			}, "it could not be proven", "Stopped by now, and left so: VM 101")
 			fence.State.Want(t, protocol.Object{"state": "unknown", "fenced_at": nil})
 			if got := beforeOf(fence.State); got != "vm 101 , vm 102" {
 				t.Errorf("kept is %q", got)
 			}
-			b.Faults().Release(held)
+			b.release(t)
 
 			config["timeout"] = "1m"
 			fence.In(b.next(t))
@@ -174,11 +207,10 @@ func TestFenceHalfwayIsBroughtBack(t *testing.T) {
 	t.Parallel()
 
 	protocol.EachVersion(t, func(t *testing.T, version string) {
-		b := newBench(t, version)
-		protocol.Must(t, b.Hand.Call(t.Context(), http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": "vm:101", "state": "started"}, nil))
-		b.Faults().HangHA(true)
-		fence := b.Manage(t, "proxmox_fence_action")
-		fence.Apply(t, stopOf(protocol.Object{"timeout": "4s"})).Says(t, "HA wanted these guests started", "VM 101 runs on pve2", "Nothing is stopped by now")
+		b, fence := outlasted(t, version, stopOf(nil), func(b *bench, _ *protocol.Resource) {
+			protocol.Must(t, b.Hand.Call(t.Context(), http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": "vm:101", "state": "started"}, nil))
+			b.Faults().HangHA(true)
+		}, "HA wanted these guests started", "VM 101 runs on pve2", "Nothing is stopped by now")
 		if got := beforeOf(fence.State); got != "vm 101 started" {
 			t.Errorf("kept is %q", got)
 		}
@@ -197,17 +229,15 @@ func TestFenceHalfwayIsBroughtBack(t *testing.T) {
 func TestFenceRefusedLeavesNoState(t *testing.T) {
 	t.Parallel()
 
-	b := newBench(t, "9.2")
-	fence := b.Manage(t, "proxmox_fence_action")
 	refused := protocol.Object{"precondition": protocol.Object{"replication": protocol.Object{"job": "101-0"}}}
-	fence.Apply(t, stopOf(refused)).Says(t, "no replication job 101-0")
-	if fence.State != nil {
-		t.Errorf("kept is %v", fence.State)
-	}
-	held, err := b.Faults().AddTask(pvelab.TaskFault{Type: "qmstop", Hold: true})
-	protocol.Must(t, err)
-	fence.Apply(t, stopOf(protocol.Object{"timeout": "1s"})).Says(t, "may still be running")
-	b.Faults().Release(held)
+	b, fence := outlasted(t, "9.2", stopOf(nil), func(b *bench, fence *protocol.Resource) {
+		fence.Apply(t, stopOf(refused)).Says(t, "no replication job 101-0")
+		if fence.State != nil {
+			t.Errorf("kept is %v", fence.State)
+		}
+		b.Hold(t, pvelab.TaskFault{Type: "qmstop"})
+	}, "may still be running")
+	b.release(t)
 	ok(t, fence.Refresh(t))
 	fence.Replace(t, stopOf(refused), false, b.next(t)).Says(t, "no replication job 101-0")
 	if got := beforeOf(fence.State); got != "vm 101" {
@@ -220,18 +250,16 @@ func TestFenceRefusedLeavesNoState(t *testing.T) {
 func TestFenceUpdateFails(t *testing.T) {
 	t.Parallel()
 
-	b := newBench(t, "9.2")
-	fence := b.Manage(t, "proxmox_fence_action")
-	ok(t, fence.Apply(t, stopOf(nil)))
-	protocol.Must(t, b.Hand.Power(t.Context(), 101, "start"))
-	held, err := b.Faults().AddTask(pvelab.TaskFault{Type: "qmstop", Hold: true})
-	protocol.Must(t, err)
-	again := protocol.Object{"triggers": protocol.Object{"reason": "second"}, "timeout": "1s"}
-	fence.Apply(t, stopOf(again)).Says(t, "may still be running")
+	again := protocol.Object{"triggers": protocol.Object{"reason": "second"}}
+	b, fence := outlasted(t, "9.2", stopOf(again), func(b *bench, fence *protocol.Resource) {
+		ok(t, fence.Apply(t, stopOf(nil)))
+		protocol.Must(t, b.Hand.Power(t.Context(), 101, "start"))
+		b.Hold(t, pvelab.TaskFault{Type: "qmstop"})
+	}, "may still be running")
 	if got := beforeOf(fence.State); got != "vm 101" || fence.State["triggers"] != nil {
 		t.Errorf("kept is %q, triggers are %v", got, fence.State["triggers"])
 	}
-	b.Faults().Release(held)
+	b.release(t)
 	again["timeout"] = "1m"
 	ok(t, fence.Apply(t, stopOf(again)))
 	fence.State.Want(t, protocol.Object{"state": "fenced"})

@@ -35,7 +35,7 @@ func TestAccImage_outOfTime(t *testing.T) {
 	b := newBench(t, acctest.OnlyLab(t, "the task has to be held"))
 	_, err := b.Lab.Faults().AddTask(pvelab.TaskFault{Type: "download", Hold: true})
 	acctest.Must(t, err)
-	b.write(b.image("", one, `timeouts = { create = "5s" }`))
+	b.write(b.image("", one, `timeouts = { create = "20s" }`)) // A busy machine has to get to the download.
 	output, err := b.Apply(context.Background())
 	if err == nil {
 		t.Errorf("it is there:\n%s", output)

@@ -191,7 +191,7 @@ func TestAccVM_cloudInit(t *testing.T) {
 	}
 	workspace := target.Workspace(t)
 	target.Lab.Faults().MuteAgent(target.First, true)
-	output := apply(t, workspace, config("acc-cloud-init", `timeouts = { create = "8s" }`))
+	output := apply(t, workspace, config("acc-cloud-init", `timeouts = { create = "30s" }`)) // A busy machine has to get to the wait.
 	said(t, output, "warning", "waiting for cloud-init")
 	vm := acctest.Resource(t, workspace, address)
 	if vm.Values["status"] != "installing" || vm.Values["provisioned"] != false || vm.Tainted {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -13,19 +14,23 @@ import (
 // is no error, so that nothing is tainted, and the next apply finishes the VM.
 func TestCloneOutlastsItsTime(t *testing.T) {
 	t.Parallel()
-	d := newDevice(t, "9.2")
-	hold, err := d.lab.Faults().AddTask(pvelab.TaskFault{Type: "qmclone", Hold: true})
-	must(t, err)
-	slow := config(block{"power": nil, "timeouts": block{"create": "3s"}})
-	diagnostics := d.try(t, slow)
-	if len(diagnostics) != 1 || len(diagnostics.Errors()) != 0 || !strings.Contains(diagnostics.String(), "time ran out after 3s") {
+	var d *device
+	var diagnostics protocol.Diagnostics
+	var given string
+	protocol.Outlast(t, func(timeout string) bool {
+		d, given = newDevice(t, "9.2"), timeout
+		d.lab.Hold(t, pvelab.TaskFault{Type: "qmclone"})
+		diagnostics = d.try(t, config(block{"power": nil, "timeouts": block{"create": timeout}}))
+		return diagnostics.Mention("may still be running")
+	})
+	if len(diagnostics) != 1 || len(diagnostics.Errors()) != 0 || !strings.Contains(diagnostics.String(), "time ran out after "+given) {
 		t.Errorf("got %s", diagnostics)
 	}
 	if d.State["provisioned"] != false || d.State["vmid"] != 20000.0 {
 		t.Errorf("the VM is %v, provisioned %v", d.State["vmid"], d.State["provisioned"])
 	}
-	d.lab.Faults().Release(hold)
-	d.goesOn(t, slow)
+	d.lab.Faults().Clear()
+	d.goesOn(t, config(block{"power": nil, "timeouts": block{"create": "5m"}}))
 }
 
 // TestRefusedAfterTheClone: what PVE refuses then leaves a VM that the next apply
