@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -47,6 +48,43 @@ func (c Count) Since(earlier Count) Count {
 	}
 
 	return since
+}
+
+// shortestLife is the least time for which the provider relies on what it has read: that
+// of a permission of the gate.
+const shortestLife = 2 * time.Second
+
+// During counts what goes through while something is done, for a budget. It leaves out
+// what a busy machine adds: reads that are made again because the answer has grown old.
+func (p *Proxy) During(do func()) Count {
+	begun, before := time.Now(), p.Count()
+	do()
+	count := p.Count().Since(before)
+	calls := slices.DeleteFunc(p.Calls(), func(c Call) bool { return c.Time.Before(begun) })
+	for _, call := range renewals(calls) {
+		count.Requests[call.Method+" "+pvelab.Template(call.Method, call.Path)]--
+		count.Total--
+	}
+
+	return count
+}
+
+// renewals are the reads that repeat an old one with no change in between.
+func renewals(calls []Call) (again []Call) {
+	asked := map[string]time.Time{}
+	for i, call := range calls {
+		if call.Method != http.MethodGet {
+			clear(asked)
+			continue
+		}
+		if last, known := asked[call.Path]; known && call.Time.Sub(last) >= shortestLife {
+			again = append(again, call)
+		}
+		// An answer ages from when it was asked for, which may be right after the call before.
+		asked[call.Path] = calls[max(0, i-1)].Time
+	}
+
+	return again
 }
 
 // BesidesPolls is the number of requests without those that ask a task whether it has

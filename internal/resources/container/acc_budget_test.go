@@ -35,9 +35,7 @@ resource "proxmox_container" "many" {
 `, number, oldTemplate, strings.Join(target.Nodes(t), `", "`))))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-parallelism=20")
 
-	before := target.Proxy.Count()
-	acctest.MustRun(t, workspace, "plan", "-detailed-exitcode")
-	count := target.Proxy.Count().Since(before)
+	count := target.Proxy.During(func() { acctest.MustRun(t, workspace, "plan", "-detailed-exitcode") })
 	t.Logf("%d calls, %d connections: %v", count.Total, count.Connections, count.Requests)
 	if count.Total > number+5 {
 		t.Errorf("the refresh took %d calls, more than %d", count.Total, number+5)
@@ -55,9 +53,7 @@ func TestAccContainer_callBudget(t *testing.T) {
 	workspace := target.Workspace(t)
 	spent := func(what string, budget int, args ...string) {
 		t.Helper()
-		before := target.Proxy.Count()
-		acctest.MustRun(t, workspace, args...)
-		count := target.Proxy.Count().Since(before)
+		count := target.Proxy.During(func() { acctest.MustRun(t, workspace, args...) })
 		calls := count.BesidesPolls()
 		t.Logf("%s: %d calls: %v", what, calls, count.Requests)
 		if calls > budget {

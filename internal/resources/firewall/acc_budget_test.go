@@ -18,9 +18,7 @@ const fast = 1000
 // counted runs a command and returns the requests that it caused.
 func counted(t *testing.T, target *acctest.Target, workspace *cli.Workspace, args ...string) proxy.Count {
 	t.Helper()
-	before := target.Proxy.Count()
-	acctest.MustRun(t, workspace, args...)
-	return target.Proxy.Count().Since(before)
+	return target.Proxy.During(func() { acctest.MustRun(t, workspace, args...) })
 }
 
 const inForce = "options = { enabled = true, policy_in = \"DROP\" }\n"

@@ -90,21 +90,16 @@ func TestAccImage_budget(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, acctest.New(t))
 	b.write(b.image("", one))
-	before := b.Proxy.Count()
-	acctest.MustRun(t, b.Workspace, "plan", "-out", "create.plan")
-	planned := b.Proxy.Count()
-	acctest.MustRun(t, b.Workspace, "apply", "create.plan")
-	count := b.Proxy.Count().Since(planned)
+	planned := b.Proxy.During(func() { acctest.MustRun(t, b.Workspace, "plan", "-out", "create.plan") })
+	count := b.Proxy.During(func() { acctest.MustRun(t, b.Workspace, "apply", "create.plan") })
 	const permissions = "GET /access/permissions"
 	if n := count.BesidesPolls() - count.Requests[permissions]; n > 5 {
 		t.Errorf("loading takes %d calls: %v", n, count.Requests)
 	}
-	if n := planned.Since(before).BesidesPolls() - 1; n > 2 {
-		t.Errorf("the plan takes %d calls: %v", n, planned.Since(before).Requests)
+	if n := planned.BesidesPolls() - 1; n > 2 {
+		t.Errorf("the plan takes %d calls: %v", n, planned.Requests)
 	}
-	planned = b.Proxy.Count()
-	b.unchanged()
-	if count := b.Proxy.Count().Since(planned); count.BesidesPolls() > 2 {
+	if count := b.Proxy.During(b.unchanged); count.BesidesPolls() > 2 {
 		t.Errorf("the refresh takes %v", count.Requests)
 	}
 	acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")

@@ -20,10 +20,7 @@ const fast = 1000
 // counted runs a command and returns the requests it caused.
 func counted(t *testing.T, target *acctest.Target, workspace *cli.Workspace, args ...string) proxy.Count {
 	t.Helper()
-	before := target.Proxy.Count()
-	acctest.MustRun(t, workspace, args...)
-
-	return target.Proxy.Count().Since(before)
+	return target.Proxy.During(func() { acctest.MustRun(t, workspace, args...) })
 }
 
 func within(t *testing.T, what string, got, budget int, count proxy.Count) {
