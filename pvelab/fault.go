@@ -260,29 +260,36 @@ func (f *Faults) NodeOffline(name string) error { return f.setOnline(name, false
 // "unknown". One that was lost to its own network configuration has the former again.
 func (f *Faults) NodeOnline(name string) error { return f.setOnline(name, true) }
 
-func (f *Faults) setOnline(name string, online bool) error {
-	l := f.lab
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	n := l.nodes[name]
-	switch {
-	case n == nil:
+// withNode changes a node under the lab's lock.
+func (f *Faults) withNode(name string, change func(*Lab, *node) error) error {
+	f.lab.mu.Lock()
+	defer f.lab.mu.Unlock()
+	n := f.lab.nodes[name]
+	if n == nil {
 		return fmt.Errorf("no node %q", name)
-	case !online:
-		l.dropNode(name)
-	case l.cutOff[name] != nil:
-		return fmt.Errorf("node %q is cut off, not offline: join it", name)
-	case !n.online:
-		n.online = true
-		delete(l.status, "node/"+name)
-		if !n.hasAddress() {
-			n.network = n.former // Somebody has repaired it.
-		}
-		if n.leaving {
-			l.boot(n)
-		}
 	}
-	return nil
+	return change(f.lab, n)
+}
+
+func (f *Faults) setOnline(name string, online bool) error {
+	return f.withNode(name, func(l *Lab, n *node) error {
+		switch {
+		case !online:
+			l.dropNode(name)
+		case l.cutOff[name] != nil:
+			return fmt.Errorf("node %q is cut off, not offline: join it", name)
+		case !n.online:
+			n.online = true
+			delete(l.status, "node/"+name)
+			if !n.hasAddress() {
+				n.network = n.former // Somebody has repaired it.
+			}
+			if n.leaving {
+				l.boot(n)
+			}
+		}
+		return nil
+	})
 }
 
 // dropNode is a node's end: its connections and tasks with it.

@@ -1,6 +1,7 @@
 package pvelab
 
 import (
+	"cmp"
 	"crypto/sha1"
 	"encoding/hex"
 	"fmt"
@@ -335,4 +336,38 @@ func (o guestConfig) drives() []string {
 	}
 	slices.Sort(keys)
 	return keys
+}
+
+// askedConfig finds a guest, and the configuration that a call asks for: a snapshot's, the
+// current one, or that with what is pending.
+func (c *call) askedConfig(find func() (*guest, error)) (*guest, guestConfig, error) {
+	if c.params.has("snapshot") && c.params.boolean("current") {
+		const text = "cannot use 'snapshot' parameter with 'current'"
+		return nil, nil, badParams(map[string]string{"snapshot": text, "current": text})
+	}
+	g, err := find()
+	if err != nil {
+		return nil, nil, err
+	}
+	conf := g.merged()
+	switch name := c.params.str("snapshot"); {
+	case name != "":
+		if conf, err = g.snapshot(name); err != nil {
+			return nil, nil, err
+		}
+	case c.params.boolean("current"):
+		conf = g.conf
+	}
+	return g, conf, nil
+}
+
+// unlockedPair finds the guests between which a volume is to move.
+func (c *call) unlockedPair(on func(node string, vmid int) (*guest, error), target int) (from, to *guest, err error) {
+	if from, err = on(c.node, c.params.integer("vmid")); err != nil {
+		return nil, nil, err
+	}
+	if to, err = on(c.node, target); err != nil {
+		return nil, nil, err
+	}
+	return from, to, cmp.Or(from.checkLock(), to.checkLock())
 }

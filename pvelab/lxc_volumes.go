@@ -259,16 +259,8 @@ func (m *volumeMove) checkHandOver() (from, to *guest, mp mount, err error) {
 	if a, b := l.guests[m.vmid].node, l.guests[m.target].node; a != b {
 		return nil, nil, nil, fail("Both containers need to be on the same node (%s != %s)", a, b)
 	}
-	if from, err = m.c.ct(); err != nil {
+	if from, to, err = m.c.unlockedPair(l.ctOn, m.target); err != nil {
 		return nil, nil, nil, err
-	}
-	if to, err = l.ctOn(m.c.node, m.target); err != nil {
-		return nil, nil, nil, err
-	}
-	for _, g := range []*guest{from, to} {
-		if err := g.checkLock(); err != nil {
-			return nil, nil, nil, err
-		}
 	}
 	if from.isTemplate() || to.isTemplate() {
 		return nil, nil, nil, fail("Can't move volumes from or to template CT")

@@ -41,26 +41,22 @@ func (f *Faults) NodeCut(name string) error { return f.cut(name, true) }
 func (f *Faults) NodeCutUnnoticed(name string) error { return f.cut(name, false) }
 
 func (f *Faults) cut(name string, noticed bool) error {
-	l := f.lab
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	n := l.nodes[name]
-	switch {
-	case n == nil:
-		return fmt.Errorf("no node %q", name)
-	case l.cutOff[name] == nil && !n.online:
-		return fmt.Errorf("node %q is offline", name)
-	case l.cutOff[name] == nil:
-		l.tasks.loseTasks(name)
-		l.cutOff[name] = &cut{view: l.viewOf(name), since: l.clock.Now()}
-	}
-	if noticed {
-		n.online = false
-		for other, seen := range l.cutOff[name].view.nodes {
-			seen.online = other == name
+	return f.withNode(name, func(l *Lab, n *node) error {
+		switch {
+		case l.cutOff[name] == nil && !n.online:
+			return fmt.Errorf("node %q is offline", name)
+		case l.cutOff[name] == nil:
+			l.tasks.loseTasks(name)
+			l.cutOff[name] = &cut{view: l.viewOf(name), since: l.clock.Now()}
 		}
-	}
-	return nil
+		if noticed {
+			n.online = false
+			for other, seen := range l.cutOff[name].view.nodes {
+				seen.online = other == name
+			}
+		}
+		return nil
+	})
 }
 
 // NodeJoin plugs the cable in again: the node takes over what the others have, and

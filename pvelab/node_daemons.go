@@ -33,32 +33,35 @@ func (f *Faults) RestartDaemons(node string) error {
 // other nodes answer 596 for it after 30 seconds of PVE's time. Its guests and tasks go
 // on.
 func (f *Faults) NodeFreeze(node string) error {
-	e, err := f.endpoint(node)
-	if err != nil {
-		return err
-	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.frozen == nil {
-		e.frozen = newHolding()
-	}
-	return nil
+	return f.withEndpoint(node, func(e *endpoint) error {
+		if e.frozen == nil {
+			e.frozen = newHolding()
+		}
+		return nil
+	})
 }
 
 // NodeThaw lets a frozen node go on, with what it was asked meanwhile.
 func (f *Faults) NodeThaw(node string) error {
+	return f.withEndpoint(node, func(e *endpoint) error {
+		if e.frozen == nil {
+			return fmt.Errorf("node %q is not frozen", node)
+		}
+		e.frozen.release()
+		e.frozen = nil
+		return nil
+	})
+}
+
+// withEndpoint changes a node's endpoint under its lock.
+func (f *Faults) withEndpoint(node string, change func(*endpoint) error) error {
 	e, err := f.endpoint(node)
 	if err != nil {
 		return err
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.frozen == nil {
-		return fmt.Errorf("node %q is not frozen", node)
-	}
-	e.frozen.release()
-	e.frozen = nil
-	return nil
+	return change(e)
 }
 
 func (f *Faults) endpoint(node string) (*endpoint, error) {

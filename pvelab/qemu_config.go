@@ -7,22 +7,9 @@ import (
 )
 
 func vmConfig(c *call) (any, error) {
-	if c.params.has("snapshot") && c.params.boolean("current") {
-		const text = "cannot use 'snapshot' parameter with 'current'"
-		return nil, badParams(map[string]string{"snapshot": text, "current": text})
-	}
-	g, err := c.vm()
+	g, conf, err := c.askedConfig(c.vm)
 	if err != nil {
 		return nil, err
-	}
-	conf := g.merged()
-	switch name := c.params.str("snapshot"); {
-	case name != "":
-		if conf, err = g.snapshot(name); err != nil {
-			return nil, err
-		}
-	case c.params.boolean("current"):
-		conf = g.conf
 	}
 	out := conf.show()
 	out["digest"] = g.digest()

@@ -51,10 +51,8 @@ func (c *call) hotplug(g *guest, modified map[string]bool, failed map[string]str
 		}
 	}
 	p := &plugging{c: c, g: g, features: g.conf.hotplugFeatures()}
-	for _, key := range sortedKeys(g.pendingDelete) {
-		if !modified[key] {
-			continue
-		}
+	untouched := func(key string) bool { return !modified[key] }
+	for _, key := range slices.DeleteFunc(sortedKeys(g.pendingDelete), untouched) {
 		if err := p.remove(key, g.pendingDelete[key]); err != nil {
 			noteProblem(failed, key, err)
 			continue
@@ -64,10 +62,7 @@ func (c *call) hotplug(g *guest, modified map[string]bool, failed map[string]str
 		delete(g.pendingDelete, key)
 	}
 	plugged := false
-	for _, key := range sortedKeys(g.pending) {
-		if !modified[key] {
-			continue
-		}
+	for _, key := range slices.DeleteFunc(sortedKeys(g.pending), untouched) {
 		if err := p.change(key, g.pending[key]); err != nil {
 			noteProblem(failed, key, err)
 			continue

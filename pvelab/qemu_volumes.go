@@ -272,16 +272,8 @@ func (m *moving) checkReassign() (from, to *guest, d drive, err error) {
 	if l.guests[m.target] == nil {
 		return nil, nil, nil, fail("could not find target VM %d", m.target)
 	}
-	if from, err = m.c.vm(); err != nil {
+	if from, to, err = m.c.unlockedPair(l.vmOn, m.target); err != nil {
 		return nil, nil, nil, err
-	}
-	if to, err = l.vmOn(m.c.node, m.target); err != nil {
-		return nil, nil, nil, err
-	}
-	for _, g := range []*guest{from, to} {
-		if err := g.checkLock(); err != nil {
-			return nil, nil, nil, err
-		}
 	}
 	if from.isTemplate() || to.isTemplate() {
 		return nil, nil, nil, fail("Can't move disks from or to template VMs")
