@@ -36,15 +36,7 @@ func recordersNode(t *testing.T, version string) *Lab {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := l.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := l.Close(); err != nil {
-			t.Error(err)
-		}
-	})
-	return l
+	return serving(t, l)
 }
 
 // furnish gives the lab the users, storages and templates that the recordings

@@ -14,15 +14,22 @@ func (c *client) through(l *Lab, node string) *client {
 
 func status(list any, id string) any { return element(list, id)["status"] }
 
-// A node without quorum answers from what it knew, while the others go on.
-func TestACutNodeKnowsWhatItKnew(t *testing.T) {
-	t.Parallel()
+// cutLab has VM 100 running on pve3, which is cut off.
+func cutLab(t *testing.T) (*Lab, *client) {
+	t.Helper()
 	l, c := vmLab(t, Options{})
 	c.create("vmid=100", "memory=64")
 	l.locked(func() { l.guests[100].node, l.guests[100].run = "pve3", &running{} })
 	if err := l.Faults().NodeCut("pve3"); err != nil {
 		t.Fatal(err)
 	}
+	return l, c
+}
+
+// A node without quorum answers from what it knew, while the others go on.
+func TestACutNodeKnowsWhatItKnew(t *testing.T) {
+	t.Parallel()
+	l, c := cutLab(t)
 	cut := c.through(l, "pve3")
 	c.create("vmid=101")
 	if err := l.Faults().MoveConfig(100, "pve1"); err != nil {
@@ -94,12 +101,7 @@ func TestACutThatNobodyHasNoticed(t *testing.T) {
 // What a guest does on the cut node is so after the join.
 func TestAStopOnACutNode(t *testing.T) {
 	t.Parallel()
-	l, c := vmLab(t, Options{})
-	c.create("vmid=100", "memory=64")
-	l.locked(func() { l.guests[100].node, l.guests[100].run = "pve3", &running{} })
-	if err := l.Faults().NodeCut("pve3"); err != nil {
-		t.Fatal(err)
-	}
+	l, c := cutLab(t)
 	c.through(l, "pve3").must("POST", "/nodes/pve3/qemu/100/status/stop")
 	if err := l.Faults().NodeJoin("pve3"); err != nil {
 		t.Fatal(err)

@@ -104,6 +104,14 @@ func (c *client) start(vmid string) {
 	c.must("POST", "/nodes/pve1/qemu/"+vmid+"/status/start")
 }
 
+// wantWaiting wants one key alone to wait for a VM's next start.
+func (c *client) wantWaiting(vmid, key string) {
+	c.t.Helper()
+	if got := c.waiting(vmid); !slices.Equal(got, []string{key}) {
+		c.t.Errorf("%q waits, not only %s", got, key)
+	}
+}
+
 // boot starts a VM and waits until its operating system is up.
 func (c *client) boot(l *Lab, vmid string) {
 	c.t.Helper()
@@ -159,9 +167,7 @@ func TestHotplugFollowsTheVMsFeatures(t *testing.T) {
 	c.create("vmid=100", "memory=1024", "numa=1", "hotplug=memory,cpu", "net0=virtio=BC:24:11:00:00:01,bridge=vmbr0")
 	c.boot(l, "100")
 	c.must("PUT", "/nodes/pve1/qemu/100/config", "memory=2048", "vcpus=1", "scsi0=local:1")
-	if got := c.waiting("100"); !slices.Equal(got, []string{"scsi0"}) {
-		t.Errorf("%q waits, not only scsi0", got)
-	}
+	c.wantWaiting("100", "scsi0")
 }
 
 func TestFailedHotplugLeavesTheChangePending(t *testing.T) {
@@ -193,9 +199,7 @@ func TestRevert(t *testing.T) {
 	c.start("100")
 	c.must("PUT", "/nodes/pve1/qemu/100/config", "cores=2", "memory=256", "delete=serial0")
 	c.must("PUT", "/nodes/pve1/qemu/100/config", "revert=cores,serial0")
-	if got := c.waiting("100"); !slices.Equal(got, []string{"memory"}) {
-		t.Errorf("%q waits, not only memory", got)
-	}
+	c.wantWaiting("100", "memory")
 }
 
 func TestDigest(t *testing.T) {

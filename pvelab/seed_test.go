@@ -14,15 +14,7 @@ func seeded(t *testing.T, o Options) *Lab {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := l.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := l.Close(); err != nil {
-			t.Error(err)
-		}
-	})
-	return l
+	return serving(t, l)
 }
 
 func tokenClient(t *testing.T, l *Lab, name string) *client {

@@ -14,6 +14,20 @@ import (
 	"time"
 )
 
+// serving starts a lab, which ends with the test.
+func serving(t *testing.T, l *Lab) *Lab {
+	t.Helper()
+	if err := l.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := l.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	return l
+}
+
 // startLab starts a lab without furniture, with root's token "root@pam!t".
 func startLab(t *testing.T, o Options) *Lab {
 	t.Helper()
@@ -26,15 +40,7 @@ func startLab(t *testing.T, o Options) *Lab {
 		t.Fatal(err)
 	}
 	addToken(l, rootUser, "tok", "secret", false)
-	if err := l.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := l.Close(); err != nil {
-			t.Error(err)
-		}
-	})
-	return l
+	return serving(t, l)
 }
 
 func addToken(l *Lab, owner, name, secret string, privsep bool) {

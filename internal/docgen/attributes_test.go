@@ -16,16 +16,8 @@ func TestShownAttributesExist(t *testing.T) {
 
 	found := read(t)
 	seen := 0
-	for _, each := range configurations(t) {
-		parsed, problems := hclsyntax.ParseConfig([]byte(each.source), each.file, hcl.InitialPos)
-		if problems.HasErrors() {
-			t.Error(problems)
-			continue
-		}
-		body, _ := parsed.Body.(*hclsyntax.Body)
-		for _, block := range body.Blocks {
-			seen += checkExpressions(t, block.Body.Attributes, attributesOf(found, block))
-		}
+	for _, block := range shownBlocks(t) {
+		seen += checkExpressions(t, block.Body.Attributes, attributesOf(found, block))
 	}
 	const few = 200
 	if seen < few {

@@ -45,13 +45,10 @@ func configurations(t *testing.T) []shown {
 	return all
 }
 
-// TestShownToNewerCLIs holds actions, list resources and imports by identity that
-// users are shown against the schema: a CLI older than Terraform 1.14 cannot.
-func TestShownToNewerCLIs(t *testing.T) {
-	t.Parallel()
+// shownBlocks are the outermost blocks of all configurations.
+func shownBlocks(t *testing.T) (blocks hclsyntax.Blocks) {
+	t.Helper()
 
-	found := read(t)
-	seen := map[string]int{}
 	for _, each := range configurations(t) {
 		parsed, problems := hclsyntax.ParseConfig([]byte(each.source), each.file, hcl.InitialPos)
 		if problems.HasErrors() {
@@ -59,10 +56,21 @@ func TestShownToNewerCLIs(t *testing.T) {
 			continue
 		}
 		body, _ := parsed.Body.(*hclsyntax.Body)
-		for _, block := range body.Blocks {
-			seen[block.Type]++
-			checkShown(t, found, block)
-		}
+		blocks = append(blocks, body.Blocks...)
+	}
+	return blocks
+}
+
+// TestShownToNewerCLIs holds actions, list resources and imports by identity that
+// users are shown against the schema: a CLI older than Terraform 1.14 cannot.
+func TestShownToNewerCLIs(t *testing.T) {
+	t.Parallel()
+
+	found := read(t)
+	seen := map[string]int{}
+	for _, block := range shownBlocks(t) {
+		seen[block.Type]++
+		checkShown(t, found, block)
 	}
 	for _, kind := range []string{"action", "list", "import"} {
 		if seen[kind] == 0 {

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 
@@ -23,6 +24,12 @@ func EachVersion(t *testing.T, test func(t *testing.T, version string)) {
 			test(t, version)
 		})
 	}
+}
+
+// EachLab is [EachVersion] with a lab that is made for the version.
+func EachLab(t *testing.T, newLab func(t *testing.T, version string) *Lab, test func(*testing.T, *Lab)) {
+	t.Helper()
+	EachVersion(t, func(t *testing.T, version string) { test(t, newLab(t, version)) })
 }
 
 // Outlast is for a timeout that has to run out while something is waited for. No time is
@@ -93,4 +100,35 @@ func (l *Lab) Hold(t testing.TB, task pvelab.TaskFault) int {
 	id, err := l.Faults().AddTask(task)
 	must(t, err)
 	return id
+}
+
+// KeepsPromise plans with values that are unknown, and again once they are known, as the
+// CLI does. It wants the final plan to hold what was known in the first one.
+func (r *Resource) KeepsPromise(t testing.TB, unknown, known Object) {
+	t.Helper()
+
+	first, diagnostics := r.Plan(t, unknown)
+	if first == nil {
+		t.Fatal(diagnostics)
+	}
+	final, diagnostics := r.Plan(t, known)
+	if final == nil {
+		t.Fatal(diagnostics)
+	}
+	wantPromised(t, r.name, first.After, final.After)
+}
+
+func wantPromised(t testing.TB, at string, first, final any) {
+	t.Helper()
+	promised, isObject := first.(Object)
+	kept, _ := final.(Object)
+	switch {
+	case first == Unknown || reflect.DeepEqual(first, final):
+	case !isObject || len(promised) != len(kept):
+		t.Errorf("%s was planned as %v, and is %v in the end", at, first, final)
+	default:
+		for name := range promised {
+			wantPromised(t, at+"."+name, promised[name], kept[name])
+		}
+	}
 }

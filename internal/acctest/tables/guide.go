@@ -25,6 +25,7 @@ const guidesDir = "../../../templates/guides/"
 // TestGuide holds the guide against the table, or writes it.
 func (k Table) TestGuide(t *testing.T) {
 	t.Helper()
+	t.Parallel()
 	file, want := guidesDir+k.Guide, k.guide()+k.guideKeys(t)
 	if *update {
 		must(t, os.WriteFile(file, []byte(want), 0o600))

@@ -11,6 +11,7 @@ import (
 // TestRows wants each row to be complete.
 func (k Table) TestRows(t *testing.T) {
 	t.Helper()
+	t.Parallel()
 	var visit func(g *settings.Group)
 	visit = func(g *settings.Group) {
 		for i := range g.Settings {

@@ -107,6 +107,7 @@ func (k Table) reason(key, property string) string {
 // or to have a reason for being none; and each setting to be there, from its version on.
 func (k Table) TestKeys(t *testing.T) {
 	t.Helper()
+	t.Parallel()
 	all, reasons := k.all(), map[string]bool{}
 	for _, version := range []proxmox.Version{{Major: 9, Minor: 2}, {Major: 8, Minor: 4}} {
 		known := map[string]parameter{}
@@ -142,6 +143,7 @@ func (k Table) TestKeys(t *testing.T) {
 // others.
 func (k Table) TestRoot(t *testing.T) {
 	t.Helper()
+	t.Parallel()
 	found := map[string]bool{}
 	for _, p := range k.all() {
 		for _, key := range p.keys {

@@ -13,12 +13,6 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// bothVersions runs a test with a lab of either version of PVE.
-func bothVersions(t *testing.T, test func(t *testing.T, lab *protocol.Lab)) {
-	t.Helper()
-	protocol.EachVersion(t, func(t *testing.T, version string) { test(t, newLab(t, version)) })
-}
-
 // newLab has two running VMs on pve2: 101, in the fence scope, and 102, which
 // starts with its node.
 func newLab(t *testing.T, version string) *protocol.Lab {
@@ -51,7 +45,7 @@ func status(t *testing.T, lab *protocol.Lab, vmid int) string {
 func TestFenceAction(t *testing.T) {
 	t.Parallel()
 
-	bothVersions(t, func(t *testing.T, lab *protocol.Lab) {
+	protocol.EachLab(t, newLab, func(t *testing.T, lab *protocol.Lab) {
 		progress, diagnostics := lab.InvokeAction(t, "proxmox_fence", protocol.Object{"action": "vm.stop", "node": "pve2", "vmid": 101, "foreign": true})
 		if len(diagnostics) != 0 || !slices.Contains(progress, "stopping VM 101 on pve2") || progress[len(progress)-1] != "proven: fenced" {
 			t.Errorf("progress is %q (%s)", progress, diagnostics)
@@ -72,7 +66,7 @@ func TestFenceAction(t *testing.T) {
 func TestFenceActionRefused(t *testing.T) {
 	t.Parallel()
 
-	bothVersions(t, func(t *testing.T, lab *protocol.Lab) {
+	protocol.EachLab(t, newLab, func(t *testing.T, lab *protocol.Lab) {
 		before := lab.Counters().Snapshot()
 		for says, config := range map[string]protocol.Object{
 			"needs vmid":                  {"action": "vm.stop", "node": "pve2", "foreign": true},
@@ -117,7 +111,7 @@ func has(t *testing.T, progress []string, wanted ...string) {
 func TestFenceActionTellsHA(t *testing.T) {
 	t.Parallel()
 
-	bothVersions(t, func(t *testing.T, lab *protocol.Lab) {
+	protocol.EachLab(t, newLab, func(t *testing.T, lab *protocol.Lab) {
 		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": "vm:101", "state": "started"}, nil))
 		progress, diagnostics := lab.InvokeAction(t, "proxmox_fence", stop)
 		has(t, progress, "HA wants VM 101 started", "proven: fenced")
@@ -133,7 +127,7 @@ func TestFenceActionTellsHA(t *testing.T) {
 func TestFenceActionInterrupted(t *testing.T) {
 	t.Parallel()
 
-	bothVersions(t, func(t *testing.T, lab *protocol.Lab) {
+	protocol.EachLab(t, newLab, func(t *testing.T, lab *protocol.Lab) {
 		_, err := lab.Faults().AddTask(pvelab.TaskFault{Type: "qmshutdown", ID: "102", Hold: true})
 		protocol.Must(t, err)
 		progress, diagnostics := lab.InterruptAction(t, "proxmox_fence", node, func(line string) bool { return strings.Contains(line, "VM 101") })
@@ -177,7 +171,7 @@ func TestFenceActionRights(t *testing.T) {
 	vm := map[string]string{"/vms/101": "VM.Audit VM.PowerMgmt"}
 	guests := map[string]string{"/": "Sys.Audit", "/vms": "VM.Audit VM.PowerMgmt"}
 	shutdown := map[string]string{"/": "Sys.Audit", "/vms": "VM.Audit VM.PowerMgmt", "/nodes/pve2": "Sys.PowerMgmt"}
-	bothVersions(t, func(t *testing.T, lab *protocol.Lab) {
+	protocol.EachLab(t, newLab, func(t *testing.T, lab *protocol.Lab) {
 		protocol.Must(t, lab.Hand.Configure(t.Context(), 101, byhand.Params{"net0": "virtio,bridge=vmbr0"}))
 		for _, tc := range []struct {
 			config protocol.Object

@@ -14,12 +14,6 @@ import (
 
 const uid = "5f0c1f3e-6a7b-4c8d-9e0f-112233445566"
 
-// bothVersions runs a test with a lab of either version of PVE.
-func bothVersions(t *testing.T, test func(t *testing.T, lab *protocol.Lab)) {
-	t.Helper()
-	protocol.EachVersion(t, func(t *testing.T, version string) { test(t, newLab(t, version)) })
-}
-
 // newLab has a VM of ours, 20000, and a stranger in the fence scope, 101.
 func newLab(t *testing.T, version string) *protocol.Lab {
 	t.Helper()
@@ -50,7 +44,7 @@ func qmpStatus(t *testing.T, lab *protocol.Lab, vmid string) string {
 func TestPower(t *testing.T) {
 	t.Parallel()
 
-	bothVersions(t, func(t *testing.T, lab *protocol.Lab) {
+	protocol.EachLab(t, newLab, func(t *testing.T, lab *protocol.Lab) {
 		lab.Faults().IgnoreShutdown(20000, true)
 		for _, step := range []struct{ command, want string }{
 			{"start", "running"}, {"start", "running"}, {"pause", "paused"}, {"resume", "running"}, {"shutdown", "stopped"}, {"stop", "stopped"},
@@ -81,7 +75,7 @@ func TestPower(t *testing.T) {
 func TestPowerUnderHA(t *testing.T) {
 	t.Parallel()
 
-	bothVersions(t, func(t *testing.T, lab *protocol.Lab) {
+	protocol.EachLab(t, newLab, func(t *testing.T, lab *protocol.Lab) {
 		err := lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": "vm:20000", "state": "stopped"}, nil)
 		if err != nil {
 			t.Fatal(err)
@@ -100,7 +94,7 @@ func TestPowerUnderHA(t *testing.T) {
 func TestPowerRefused(t *testing.T) {
 	t.Parallel()
 
-	bothVersions(t, func(t *testing.T, lab *protocol.Lab) {
+	protocol.EachLab(t, newLab, func(t *testing.T, lab *protocol.Lab) {
 		before := lab.Counters().Snapshot()
 		for says, config := range map[string]protocol.Object{
 			"does not fit, never":    {"command": "pause", "vmid": 101, "foreign": true},
@@ -189,7 +183,7 @@ func TestPowerFails(t *testing.T) {
 func TestPowerRights(t *testing.T) {
 	t.Parallel()
 
-	bothVersions(t, func(t *testing.T, lab *protocol.Lab) {
+	protocol.EachLab(t, newLab, func(t *testing.T, lab *protocol.Lab) {
 		start := protocol.Object{"command": "start", "vmid": 101, "foreign": true}
 		lab.Restrict(t, map[string]string{"/vms/101": "VM.Audit"})
 		if _, diagnostics := lab.InvokeAction(t, "proxmox_vm_power", start); !strings.Contains(diagnostics.Errors().String(), "VM.PowerMgmt") {

@@ -15,11 +15,6 @@ import (
 
 const uid = "5f0c1f3e-6a7b-4c8d-9e0f-112233445566"
 
-func bothVersions(t *testing.T, test func(t *testing.T, lab *protocol.Lab)) {
-	t.Helper()
-	protocol.EachVersion(t, func(t *testing.T, version string) { test(t, newLab(t, version)) })
-}
-
 func newLab(t *testing.T, version string) *protocol.Lab {
 	t.Helper()
 
@@ -71,7 +66,7 @@ func ids(t *testing.T, lab *protocol.Lab, config protocol.Object) (vmids []int, 
 func TestGuestsFilters(t *testing.T) {
 	t.Parallel()
 
-	bothVersions(t, filters)
+	protocol.EachLab(t, newLab, filters)
 }
 
 func filters(t *testing.T, lab *protocol.Lab) {
@@ -101,7 +96,7 @@ func filters(t *testing.T, lab *protocol.Lab) {
 func TestGuestsDetails(t *testing.T) {
 	t.Parallel()
 
-	bothVersions(t, details)
+	protocol.EachLab(t, newLab, details)
 }
 
 func details(t *testing.T, lab *protocol.Lab) {
@@ -125,7 +120,7 @@ func details(t *testing.T, lab *protocol.Lab) {
 func TestGuestsHA(t *testing.T) {
 	t.Parallel()
 
-	bothVersions(t, func(t *testing.T, lab *protocol.Lab) {
+	protocol.EachLab(t, newLab, func(t *testing.T, lab *protocol.Lab) {
 		lab.Faults().HangHA(true)
 		for sid, state := range map[string]string{"vm:101": "started", "ct:103": "ignored"} {
 			protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": sid, "state": state}, nil))

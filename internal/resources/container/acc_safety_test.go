@@ -9,7 +9,17 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/cli"
 )
+
+// oneStopped applies a container that is stopped, and returns its id too.
+func oneStopped(t *testing.T, target *acctest.Target) (*cli.Workspace, int) {
+	t.Helper()
+	workspace := target.Workspace(t)
+	acctest.Must(t, workspace.Write(block(target, oldTemplate, `power = "stopped"`)))
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	return workspace, only(t, target)
+}
 
 // TestAccContainer_becameVM: the id of a container is a VM's now. The VM is left
 // alone, and another container is made.
@@ -17,10 +27,7 @@ func TestAccContainer_becameVM(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)
 	ctx := context.Background()
-	workspace := target.Workspace(t)
-	acctest.Must(t, workspace.Write(block(target, oldTemplate, `power = "stopped"`)))
-	acctest.MustRun(t, workspace, "apply", "-auto-approve")
-	vmid := only(t, target)
+	workspace, vmid := oneStopped(t, target)
 	destroyByHand(t, target, vmid)
 	acctest.Must(t, target.Hand.CreateVM(ctx, target.Node, vmid, byhand.Params{"name": "stranger"}))
 	before, err := target.Hand.Config(ctx, vmid)
@@ -148,10 +155,7 @@ func TestAccContainer_unknownVolumes(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)
 	ctx := context.Background()
-	workspace := target.Workspace(t)
-	acctest.Must(t, workspace.Write(block(target, oldTemplate, `power = "stopped"`)))
-	acctest.MustRun(t, workspace, "apply", "-auto-approve")
-	vmid := only(t, target)
+	workspace, vmid := oneStopped(t, target)
 	byHand(t, target, vmid, byhand.Params{"mp7": target.Here("local-lvm:1,mp=/by-hand")})
 
 	output, err := workspace.Run(ctx, "destroy", "-auto-approve")

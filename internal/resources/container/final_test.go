@@ -1,7 +1,6 @@
 package container_test
 
 import (
-	"reflect"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
@@ -28,31 +27,7 @@ func TestFinalPlan(t *testing.T) {
 		"the power":               {{"power": unknown}, {"power": "running"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			first, diagnostics := guest.Plan(t, keeping(each[0]))
-			if first == nil {
-				t.Fatal(diagnostics)
-			}
-			final, diagnostics := guest.Plan(t, keeping(each[1]))
-			if final == nil {
-				t.Fatal(diagnostics)
-			}
-			wantPromised(t, name, first.After, final.After)
+			guest.KeepsPromise(t, keeping(each[0]), keeping(each[1]))
 		})
-	}
-}
-
-// wantPromised wants a final plan to hold what was known in the first one.
-func wantPromised(t *testing.T, at string, first, final any) {
-	t.Helper()
-	promised, isObject := first.(object)
-	kept, _ := final.(object)
-	switch {
-	case first == protocol.Unknown || reflect.DeepEqual(first, final):
-	case !isObject || len(promised) != len(kept):
-		t.Errorf("%s was planned as %v, and is %v in the end", at, first, final)
-	default:
-		for name := range promised {
-			wantPromised(t, at+"."+name, promised[name], kept[name])
-		}
 	}
 }

@@ -3,6 +3,7 @@ package vm_test
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest"
@@ -64,19 +65,8 @@ func TestAccVM_noRange(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	workspace := target.Workspace(t)
-	acctest.Must(t, workspace.Write(fmt.Sprintf(`
-terraform {
-  required_providers {
-    proxmox = { source = %q }
-  }
-}
-provider "proxmox" {
-  endpoint     = %q
-  token_id     = %q
-  token_secret = %q
-  ca_file      = %q
-}
-`, acctest.Source, target.Endpoint, target.TokenID, target.TokenSecret, target.CAFile)+vmBlock("test", target, "acc-no-range", "")))
+	provider := regexp.MustCompile(`(?m)^ *(vmid_range|defaults) .*$`).ReplaceAllString(target.Provider(), "")
+	acctest.Must(t, workspace.Write(provider+vmBlock("test", target, "acc-no-range", "")))
 	workspace.Setenv("PROXMOX_VMID_RANGE", "")
 	planFails(t, workspace, "vmid_range")
 }

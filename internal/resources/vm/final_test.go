@@ -1,7 +1,6 @@
 package vm_test
 
 import (
-	"reflect"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
@@ -45,31 +44,7 @@ func TestFinalPlan(t *testing.T) {
 				}
 				return config(given)
 			}
-			first, diagnostics := d.Plan(t, with(each[0]))
-			if first == nil {
-				t.Fatal(diagnostics)
-			}
-			final, diagnostics := d.Plan(t, with(each[1]))
-			if final == nil {
-				t.Fatal(diagnostics)
-			}
-			wantPromised(t, name, first.After, final.After)
+			d.KeepsPromise(t, with(each[0]), with(each[1]))
 		})
-	}
-}
-
-// wantPromised wants a final plan to hold what was known in the first one.
-func wantPromised(t *testing.T, at string, first, final any) {
-	t.Helper()
-	promised, isObject := first.(block)
-	kept, _ := final.(block)
-	switch {
-	case first == protocol.Unknown || reflect.DeepEqual(first, final):
-	case !isObject || len(promised) != len(kept):
-		t.Errorf("%s was planned as %v, and is %v in the end", at, first, final)
-	default:
-		for name := range promised {
-			wantPromised(t, at+"."+name, promised[name], kept[name])
-		}
 	}
 }

@@ -41,27 +41,15 @@ var checked = tables.Table{
 
 const keptVolume = ", and its volume is kept as an unused disk, or destroyed with `on_removal = \"destroy\"`"
 
-func TestRows(t *testing.T) {
-	t.Parallel()
-	checked.TestRows(t)
-}
+func TestRows(t *testing.T) { checked.TestRows(t) }
 
 func FuzzTexts(f *testing.F) { checked.FuzzTexts(f) }
 
-func TestEveryKeyOfPVE(t *testing.T) {
-	t.Parallel()
-	checked.TestKeys(t)
-}
+func TestEveryKeyOfPVE(t *testing.T) { checked.TestKeys(t) }
 
-func TestRootsKeys(t *testing.T) {
-	t.Parallel()
-	checked.TestRoot(t)
-}
+func TestRootsKeys(t *testing.T) { checked.TestRoot(t) }
 
-func TestGuide(t *testing.T) {
-	t.Parallel()
-	checked.TestGuide(t)
-}
+func TestGuide(t *testing.T) { checked.TestGuide(t) }
 
 const guideHead = `---
 page_title: "Settings of a VM"
