@@ -19,9 +19,9 @@ func TestCloneOutlastsItsTime(t *testing.T) {
 	var given string
 	protocol.Outlast(t, func(timeout string) bool {
 		d, given = newDevice(t, "9.2"), timeout
-		d.lab.Hold(t, pvelab.TaskFault{Type: "qmclone"})
+		held := d.lab.Hold(t, pvelab.TaskFault{Type: "qmclone"})
 		diagnostics = d.try(t, config(block{"power": nil, "timeouts": block{"create": timeout}}))
-		return diagnostics.Mention("may still be running")
+		return d.lab.Faults().Hits(held) > 0 && diagnostics.Mention("time ran out after")
 	})
 	if len(diagnostics) != 1 || len(diagnostics.Errors()) != 0 || !strings.Contains(diagnostics.String(), "time ran out after "+given) {
 		t.Errorf("got %s", diagnostics)
