@@ -113,16 +113,10 @@ func moveVolume(c *call) (any, error) {
 		toKey: orDefault(p.str("target-volume"), p.str("volume")), removeSource: p.boolean("delete"),
 		digest: p.str("digest"), toHash: p.str("target-digest"),
 	}
-	switch {
-	case m.target != 0 && m.storage != "":
+	if m.target != 0 && m.storage != "" {
 		return nil, fail("either set storage or target-vmid, but not both")
-	case m.target != 0:
-		return m.handOver()
-	case m.storage != "":
-		return m.move()
 	}
-	const text = "both 'storage' and 'target-vmid' missing, either needs to be set"
-	return nil, badParams(map[string]string{"target-vmid": text, "storage": text})
+	return c.toGuestOrStorage(m.handOver, m.move)
 }
 
 // move copies a volume to another storage; meanwhile the container has the lock

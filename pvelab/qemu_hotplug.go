@@ -42,6 +42,9 @@ type plugging struct {
 	features map[string]bool
 }
 
+// pluggedBy are the options that need nothing but a feature of hotplug, set or removed.
+var pluggedBy = map[string]string{"tablet": "usb", "vcpus": "cpu", "memory": "memory"}
+
 // hotplug carries out what a running VM can take, among the modified options;
 // what cannot be done is told per option, and waits.
 func (c *call) hotplug(g *guest, modified map[string]bool, failed map[string]string) {
@@ -97,16 +100,12 @@ func (p *plugging) remove(key string, force bool) error {
 		return nil
 	case key == "hotplug":
 		return waitIf(strings.Contains(p.g.conf["hotplug"], "cpu") || strings.Contains(p.g.conf["hotplug"], "memory"))
-	case key == "tablet":
-		return waitIf(!p.features["usb"])
+	case pluggedBy[key] != "":
+		return waitIf(!p.features[pluggedBy[key]])
 	case strings.HasPrefix(key, "usb"):
 		return p.usb()
-	case key == "vcpus":
-		return waitIf(!p.features["cpu"])
 	case key == "balloon":
 		return waitIf(p.g.conf["balloon"] == "0")
-	case key == "memory":
-		return waitIf(!p.features["memory"])
 	case isNet(key):
 		if !p.features["network"] {
 			return errWaits
@@ -175,14 +174,10 @@ func (p *plugging) change(key, value string) error {
 	case key == "hotplug":
 		both := value + old
 		return waitIf(strings.Contains(both, "cpu") || strings.Contains(both, "memory"))
-	case key == "tablet":
-		return waitIf(!p.features["usb"])
+	case pluggedBy[key] != "":
+		return waitIf(!p.features[pluggedBy[key]])
 	case strings.HasPrefix(key, "usb"):
 		return p.usb()
-	case key == "vcpus":
-		return waitIf(!p.features["cpu"])
-	case key == "memory":
-		return waitIf(!p.features["memory"])
 	case key == "balloon":
 		return waitIf((old == "0") != (value == "0"))
 	case isNet(key):

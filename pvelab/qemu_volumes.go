@@ -91,14 +91,20 @@ func moveDisk(c *call) (any, error) {
 		toSlot: orDefault(p.str("target-disk"), p.str("disk")), storage: p.str("storage"), format: p.str("format"),
 		removeSource: p.boolean("delete"), digest: p.str("digest"), toHash: p.str("target-digest"),
 	}
-	switch {
-	case m.target != 0 && m.storage != "":
+	if m.target != 0 && m.storage != "" {
 		const text = "either set 'storage' or 'target-vmid', but not both"
 		return nil, badParams(map[string]string{"target-vmid": text, "storage": text})
-	case m.target != 0:
-		return m.reassign()
-	case m.storage != "":
-		return m.move()
+	}
+	return c.toGuestOrStorage(m.reassign, m.move)
+}
+
+// toGuestOrStorage moves a volume to where the call says.
+func (c *call) toGuestOrStorage(toGuest, toStorage func() (any, error)) (any, error) {
+	switch {
+	case c.params.integer("target-vmid") != 0:
+		return toGuest()
+	case c.params.str("storage") != "":
+		return toStorage()
 	}
 	const text = "both 'storage' and 'target-vmid' missing, either needs to be set"
 	return nil, badParams(map[string]string{"target-vmid": text, "storage": text})
