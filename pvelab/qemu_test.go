@@ -112,6 +112,20 @@ func (c *client) wantWaiting(vmid, key string) {
 	}
 }
 
+// heldClone begins a clone of the template, and holds it in its middle.
+func (c *client) heldClone(l *Lab, pairs ...string) (upid string, hold int) {
+	c.t.Helper()
+	hold, err := l.Faults().AddTask(TaskFault{Type: "qmclone", Hold: true})
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	upid, _ = c.call("POST", "/nodes/pve1/qemu/9000/clone", form(pairs...)).data.(string)
+	if err := l.Faults().Reached(c.t.Context(), hold); err != nil {
+		c.t.Fatal(err)
+	}
+	return upid, hold
+}
+
 // boot starts a VM and waits until its operating system is up.
 func (c *client) boot(l *Lab, vmid string) {
 	c.t.Helper()
@@ -271,17 +285,9 @@ func TestCloneInProgress(t *testing.T) {
 	t.Parallel()
 	l, c := vmLab(t, Options{})
 	c.template()
-	hold, err := l.Faults().AddTask(TaskFault{Type: "qmclone", Hold: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	upid, _ := c.call("POST", "/nodes/pve1/qemu/9000/clone",
-		form("newid=101", "name=mine", "description=marker", "full=1")).data.(string)
+	upid, hold := c.heldClone(l, "newid=101", "name=mine", "description=marker", "full=1")
 	if !strings.Contains(upid, ":qmclone:9000:") {
 		t.Errorf("the task %s does not carry the template's id", upid)
-	}
-	if err := l.Faults().Reached(t.Context(), hold); err != nil {
-		t.Fatal(err)
 	}
 	stub := c.config("101")
 	delete(stub, "digest")
@@ -357,14 +363,7 @@ func TestStoppedCloneLeavesNothing(t *testing.T) {
 	t.Parallel()
 	l, c := vmLab(t, Options{})
 	c.template()
-	hold, err := l.Faults().AddTask(TaskFault{Type: "qmclone", Hold: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	upid, _ := c.call("POST", "/nodes/pve1/qemu/9000/clone", form("newid=101", "full=1")).data.(string)
-	if err := l.Faults().Reached(t.Context(), hold); err != nil {
-		t.Fatal(err)
-	}
+	upid, _ := c.heldClone(l, "newid=101", "full=1")
 	c.must("DELETE", "/nodes/pve1/tasks/"+url.PathEscape(upid))
 	if exit := c.exit(upid); !strings.HasPrefix(exit, "clone failed: ") || !strings.HasSuffix(exit, "interrupted by signal") {
 		t.Errorf("the clone ends with %q", exit)

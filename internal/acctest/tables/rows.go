@@ -8,6 +8,15 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
+// Test holds the table against itself and against PVE's API.
+func (k Table) Test(t *testing.T) {
+	t.Helper()
+	t.Parallel()
+	t.Run("rows", k.TestRows)
+	t.Run("every key of PVE", k.TestKeys)
+	t.Run("root's keys", k.TestRoot)
+}
+
 // TestRows wants each row to be complete.
 func (k Table) TestRows(t *testing.T) {
 	t.Helper()

@@ -31,13 +31,9 @@ var checked = tables.Table{
 	},
 }
 
-func TestRows(t *testing.T) { checked.TestRows(t) }
+func TestRowsAndKeys(t *testing.T) { checked.Test(t) }
 
 func FuzzTexts(f *testing.F) { checked.FuzzTexts(f) }
-
-func TestEveryKeyOfPVE(t *testing.T) { checked.TestKeys(t) }
-
-func TestRootsKeys(t *testing.T) { checked.TestRoot(t) }
 
 func TestGuide(t *testing.T) { checked.TestGuide(t) }
 

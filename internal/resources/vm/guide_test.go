@@ -41,13 +41,9 @@ var checked = tables.Table{
 
 const keptVolume = ", and its volume is kept as an unused disk, or destroyed with `on_removal = \"destroy\"`"
 
-func TestRows(t *testing.T) { checked.TestRows(t) }
+func TestRowsAndKeys(t *testing.T) { checked.Test(t) }
 
 func FuzzTexts(f *testing.F) { checked.FuzzTexts(f) }
-
-func TestEveryKeyOfPVE(t *testing.T) { checked.TestKeys(t) }
-
-func TestRootsKeys(t *testing.T) { checked.TestRoot(t) }
 
 func TestGuide(t *testing.T) { checked.TestGuide(t) }
 

@@ -58,8 +58,8 @@ var rivals = []row{
 // promises are what the resource does, each with its tests: an acceptance test
 // unless the protocol or a table can tell more.
 var promises = []row{
-	{"every setting that a token may set", []string{"TestEveryKeyOfPVE", "TestHardware", "TestSince", "TestAccVM_settings", "TestProperty"}},
-	{"what is root's is refused in the plan, by name", []string{"TestRootsKeys", "TestRootOnly", "TestAccVM_rootOnly"}},
+	{"every setting that a token may set", []string{"TestRowsAndKeys", "TestHardware", "TestSince", "TestAccVM_settings", "TestProperty"}},
+	{"what is root's is refused in the plan, by name", []string{"TestRowsAndKeys", "TestRootOnly", "TestAccVM_rootOnly"}},
 	{"inherited, removed", []string{"TestAccVM_inherit", "TestAccVM_removed", "TestPlanner", "TestGuide"}},
 	{"power: running, stopped, paused; shutdown, then stop", []string{"TestAccVM_power", "TestAccVM_hardStop"}},
 	{"destroyed with what is known, and nothing that HA or replication need", []string{"TestAccVM_unknownDisks", "TestPendingOnlyDisks", "TestAccVM_managed"}},
