@@ -345,20 +345,12 @@ func (c *call) askedConfig(find func() (*guest, error)) (*guest, guestConfig, er
 		const text = "cannot use 'snapshot' parameter with 'current'"
 		return nil, nil, badParams(map[string]string{"snapshot": text, "current": text})
 	}
-	g, err := find()
-	if err != nil {
-		return nil, nil, err
+	snapshot := c.params.str("snapshot")
+	g, conf, err := configAt(find, snapshot)
+	if err != nil || snapshot != "" || c.params.boolean("current") {
+		return g, conf, err
 	}
-	conf := g.merged()
-	switch name := c.params.str("snapshot"); {
-	case name != "":
-		if conf, err = g.snapshot(name); err != nil {
-			return nil, nil, err
-		}
-	case c.params.boolean("current"):
-		conf = g.conf
-	}
-	return g, conf, nil
+	return g, g.merged(), nil
 }
 
 // unlockedPair finds the guests between which a volume is to move.
@@ -370,4 +362,17 @@ func (c *call) unlockedPair(on func(node string, vmid int) (*guest, error), targ
 		return nil, nil, err
 	}
 	return from, to, cmp.Or(from.checkLock(), to.checkLock())
+}
+
+// configAt finds a guest, and the configuration of a snapshot of it; "" is the current one.
+func configAt(find func() (*guest, error), snapshot string) (*guest, guestConfig, error) {
+	g, err := find()
+	if err != nil {
+		return nil, nil, err
+	}
+	if snapshot == "" {
+		return g, g.conf, nil
+	}
+	conf, err := g.snapshot(snapshot)
+	return g, conf, err
 }

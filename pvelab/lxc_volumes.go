@@ -399,15 +399,10 @@ func (l *Lab) convertCT(node string, vmid int) error {
 }
 
 func ctFeature(c *call) (any, error) {
-	g, err := c.ct()
+	snap := c.params.str("snapname")
+	_, conf, err := configAt(c.ct, snap)
 	if err != nil {
 		return nil, err
-	}
-	conf, snap := g.conf, c.params.str("snapname")
-	if snap != "" {
-		if conf, err = g.snapshot(snap); err != nil {
-			return nil, err
-		}
 	}
 	return map[string]any{"hasFeature": boolInt(c.lab.ctHasFeature(conf, c.params.str("feature"), snap))}, nil
 }

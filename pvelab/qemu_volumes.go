@@ -407,15 +407,10 @@ func (l *Lab) convert(node string, vmid int, only string) error {
 // vmFeature answers …/feature: whether the VM's volumes can be snapshotted,
 // cloned or copied, and the nodes that reach them all.
 func vmFeature(c *call) (any, error) {
-	g, err := c.runnable()
+	snap := c.params.str("snapname")
+	g, conf, err := configAt(c.runnable, snap)
 	if err != nil {
 		return nil, err
-	}
-	conf, snap := g.conf, c.params.str("snapname")
-	if snap != "" {
-		if conf, err = g.snapshot(snap); err != nil {
-			return nil, err
-		}
 	}
 	has := boolInt(c.lab.hasFeature(conf, c.params.str("feature"), snap))
 	return map[string]any{"hasFeature": has, "nodes": c.lab.nodesFor(g, conf)}, nil
