@@ -225,3 +225,17 @@ func checkErrors(t *testing.T, got protocol.Diagnostics, want []complaint) {
 		t.Errorf("got %d errors, want %d:\n%s", len(got), len(want), got)
 	}
 }
+
+func TestReadableSecret(t *testing.T) {
+	t.Parallel()
+
+	file := filepath.Join(t.TempDir(), "secret")
+	protocol.Must(t, os.WriteFile(file, []byte(secret), 0o600))
+	for mode, want := range map[os.FileMode]int{0o600: 0, 0o644: 1} {
+		protocol.Must(t, os.Chmod(file, mode))
+		said := protocol.New(t, New("test")()).Configure(t, protocol.Object{"endpoint": "https://pve1.example.com", "token_id": tokenID, "token_secret_file": file})
+		if len(said) != want || want != 0 && !said.Mention("chmod 600") {
+			t.Errorf("%s: %s", mode, said)
+		}
+	}
+}

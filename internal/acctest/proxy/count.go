@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -50,9 +51,17 @@ func (c Count) Since(earlier Count) Count {
 	return since
 }
 
-// shortestLife is the least time for which the provider relies on what it has read: that
-// of a permission of the gate.
-const shortestLife = 2 * time.Second
+// shortLived are the reads behind a permission of the gate and behind quorum.
+var shortLived = regexp.MustCompile(`/(config|pending)$|^/nodes$|^/cluster/status$`)
+
+// life is for how long the provider relies on a read, at least.
+func life(path string) time.Duration {
+	if shortLived.MatchString(path) {
+		return 2 * time.Second
+	}
+
+	return 30 * time.Second
+}
 
 // During counts what goes through while something is done, for a budget. It leaves out
 // what a busy machine adds: reads that are made again because the answer has grown old.
@@ -77,11 +86,12 @@ func renewals(calls []Call) (again []Call) {
 			clear(asked)
 			continue
 		}
-		if last, known := asked[call.Path]; known && call.Time.Sub(last) >= shortestLife {
+		read := call.Path + "?" + call.query
+		if last, known := asked[read]; known && call.Time.Sub(last) >= life(call.Path) {
 			again = append(again, call)
 		}
 		// An answer ages from when it was asked for, which may be right after the call before.
-		asked[call.Path] = calls[max(0, i-1)].Time
+		asked[read] = calls[max(0, i-1)].Time
 	}
 
 	return again
@@ -116,6 +126,8 @@ type Call struct {
 	Method, Path string
 	// Answer is the first line of what the client got, empty where it got nothing.
 	Answer string
+
+	query string
 }
 
 // String is one line.

@@ -11,8 +11,12 @@ func TestRenewals(t *testing.T) {
 	at := func(second int64, method, path string) Call {
 		return Call{Time: time.Unix(second, 0), Method: method, Path: path}
 	}
-	renewed := at(4, "GET", "/a")
-	calls := []Call{at(0, "GET", "/a"), at(1, "GET", "/a"), renewed, at(7, "GET", "/b"), at(8, "PUT", "/a"), at(11, "GET", "/a")}
+	renewed, another := at(4, "GET", "/config"), at(7, "GET", "/config")
+	another.query = "current=1"
+	calls := []Call{
+		at(0, "GET", "/pools"), at(0, "GET", "/config"), at(1, "GET", "/config"), renewed, another,
+		at(7, "GET", "/pools"), at(8, "PUT", "/config"), at(11, "GET", "/config"),
+	}
 	if got := renewals(calls); !slices.Equal(got, []Call{renewed}) {
 		t.Errorf("got %v", got)
 	}

@@ -242,7 +242,7 @@ func (p *Proxy) exchange(client, pve *side) error {
 	p.counted(request.Method, path)
 	begun := time.Now()
 	answer, err := p.meet(request.Method, path).through(pass)
-	p.remember(Call{Time: begun, Method: request.Method, Path: path, Answer: firstLine(answer)})
+	p.remember(Call{Time: begun, Method: request.Method, Path: path, Answer: firstLine(answer), query: request.URL.RawQuery})
 	if _, err := client.Write(answer); err != nil {
 		return err
 	}

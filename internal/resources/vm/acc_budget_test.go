@@ -101,10 +101,9 @@ func TestAccVM_refreshBudget(t *testing.T) {
 
 	begun := time.Now()
 	count := counted(t, target, workspace, "plan", "-detailed-exitcode")
-	// On a busy machine it takes longer than a connection is kept idle, and than a node is
-	// believed to have quorum: each time one call more, and three connections.
+	// On a busy machine it takes longer than a connection is kept idle: three more each time.
 	late := int(time.Since(begun) / (4 * time.Second))
-	within(t, fmt.Sprintf("refresh of %d VMs", number), count.Total, number+5+late, count)
+	within(t, fmt.Sprintf("refresh of %d VMs", number), count.Total, number+5, count)
 	t.Logf("%d connections, %d bytes", count.Connections, count.Bytes)
 	if most := 16 + 3*late; count.Connections > most {
 		t.Errorf("the refresh opened %d connections, more than %d", count.Connections, most)

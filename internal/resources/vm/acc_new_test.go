@@ -157,10 +157,14 @@ func TestAccVM_diskFromImageKilled(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	facts := target.Facts(t)
+	source := "local:import/debian-13-genericcloud-amd64.qcow2"
+	if target.Lab == nil {
+		source = facts.Volume
+	}
 	config := func(disks string) string {
 		return plain(target, "acc-disk", `disks = { scsi0 = {}, `+disks+` }`)
 	}
-	disk := fmt.Sprintf(`scsi1 = { import_from = %q, size_gib = %d, storage = "local-lvm", on_removal = "destroy" }`, facts.Volume, facts.SizeGiB+1)
+	disk := fmt.Sprintf(`scsi1 = { import_from = %q, size_gib = %d, storage = "local-lvm", on_removal = "destroy" }`, source, max(4, facts.SizeGiB+1))
 	workspace, vm := applied(t, target, config(""))
 	before := len(volumes(t, target))
 	for skip, more := 0, true; more; skip++ {

@@ -121,7 +121,7 @@ func TestWhatAVMKeeps(t *testing.T) {
 		changes block
 		words   []string
 	}{
-		{block{"disks": block{"scsi1": all["disks"].(block)["scsi1"]}}, []string{"scsi0 cannot be removed", "boots from", "change boot_order first"}},
+		{block{"disks": block{"scsi1": all["disks"].(block)["scsi1"]}}, []string{"scsi0 cannot be removed", "boots from", "scsi0 = {}", "change boot_order first"}},
 		{block{"network": block{"net1": block{"bridge": "vmbr1"}}}, []string{"net0 cannot be removed", "first network device", "Set link_down"}},
 		{block{"network": nil}, []string{"net0 cannot be removed"}},
 		{block{"cdrom": drive}, []string{"ide2 is the cloud-init drive and cannot be removed", "use seed instead"}},
@@ -217,4 +217,12 @@ func TestRefusedChangeIsTakenBack(t *testing.T) {
 		}
 	}
 	d.has(t, map[string]string{"scsi1": "local-lvm:vm-20000-disk-0,size=1G", "boot": "order=scsi0;scsi1"})
+}
+
+// TestOffWhereUnknown: PVE refuses even ssd=0 for a virtio disk.
+func TestOffWhereUnknown(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	d.apply(t, config(block{"disks": block{"scsi0": block{}, "virtio0": block{"size_gib": 1, "storage": "local-lvm", "ssd": false}}}))
+	d.has(t, map[string]string{"virtio0": "local-lvm:vm-20000-disk-0,size=1G"})
 }

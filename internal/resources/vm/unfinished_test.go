@@ -30,6 +30,9 @@ func TestCloneOutlastsItsTime(t *testing.T) {
 		t.Errorf("the VM is %v, provisioned %v", d.State["vmid"], d.State["provisioned"])
 	}
 	d.lab.Faults().Clear()
+	if plan, diagnostics := d.Plan(t, config(block{"power": nil, "timeouts": block{"create": given}})); plan == nil || plan.Empty() || len(plan.Replace) != 0 {
+		t.Errorf("the same configuration does not plan to finish it: %s", diagnostics)
+	}
 	d.goesOn(t, config(block{"power": nil, "timeouts": block{"create": "5m"}}))
 }
 
