@@ -54,7 +54,7 @@ const waitPause = time.Second
 // Poll asks a guest until the answer is yes. One that does not answer yet is waited
 // for; a question that the token may not put, or the agent does not take, ends the
 // wait, not the guest.
-func Poll(ctx context.Context, what string, ask func() (bool, error)) error {
+func (a *Apply) Poll(ctx context.Context, what string, ask func() (bool, error)) error {
 	for {
 		done, err := ask()
 		switch {
@@ -65,10 +65,8 @@ func Poll(ctx context.Context, what string, ask func() (bool, error)) error {
 		case err != nil && !apierrors.IsAgentUnavailable(err) && !apierrors.IsUnavailable(err):
 			return err
 		}
-		select {
-		case <-ctx.Done():
-			return &WaitError{What: what, Err: ctx.Err()}
-		case <-time.After(waitPause):
+		if err := a.Client.Clock.Sleep(ctx, waitPause); err != nil {
+			return &WaitError{What: what, Err: err}
 		}
 	}
 }

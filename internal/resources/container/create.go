@@ -91,7 +91,7 @@ func (a *containerApply) wait(ctx context.Context) error {
 	if !guests.Waits(a.Plan) || !a.Started || a.Status() != guests.PowerRunning {
 		return nil
 	}
-	return guests.Poll(ctx, "the container's addresses", func() (bool, error) {
+	return a.Poll(ctx, "the container's addresses", func() (bool, error) {
 		found, err := askAddresses(ctx, a.Client, a.Latest)
 		return found.Complete(), err
 	})

@@ -58,8 +58,8 @@ type current struct {
 	comment string
 }
 
-// tries bounds how often a job begins anew.
-const tries = 20
+// tries bounds how often a job begins anew: for about half a minute.
+const tries = 13
 
 // errMoved says that the rules are not as they were left.
 var errMoved = errors.New("somebody else changes the rules at the same time, or PVE keeps them otherwise than they were written")

@@ -322,7 +322,7 @@ func (m members) value() attr.Value {
 func (r ruleset) byKind() (ordinary, filters map[string]members) {
 	ordinary, filters = map[string]members{}, map[string]members{}
 	for name, set := range r.sets {
-		if nic, ok := strings.CutPrefix(name, filterSet); ok && guestNIC.MatchString(nic) {
+		if nic, ok := strings.CutPrefix(name, filterSet); ok && proxmox.NetworkSlots.Has(nic) {
 			filters[nic] = set
 			continue
 		}

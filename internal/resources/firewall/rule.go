@@ -137,7 +137,6 @@ type problem struct{ attribute, text string }
 
 var (
 	macroForm     = regexp.MustCompile(`^[A-Za-z0-9]+$`)
-	guestNIC      = regexp.MustCompile(`^net\d+$`)
 	lowerName     = regexp.MustCompile(`^[a-z][a-z0-9_-]+$`)
 	nameForm      = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]+$`)
 	setReference  = regexp.MustCompile(`^\+(guest/|dc/|sdn/)?[a-z][a-z0-9_-]{1,63}$`)
@@ -185,7 +184,7 @@ func checkPlace(kind proxmox.FirewallKind, r proxmox.FirewallRule) []problem {
 	case r.Interface == "":
 	case kind == proxmox.FirewallGroup:
 		found = append(found, problem{"interface", "is not for rules of a security group"})
-	case ofGuest && !guestNIC.MatchString(r.Interface):
+	case ofGuest && !proxmox.NetworkSlots.Has(r.Interface):
 		found = append(found, problem{"interface", "is the slot of the guest's network device, such as net0"})
 	}
 	return found

@@ -119,14 +119,14 @@ func (v *validation) names() {
 		if !setReference.MatchString("+" + name) {
 			v.refuse(at, "is not a set's name: lower-case letters, digits, hyphens and underscores, beginning with a letter")
 		}
-		if nic, ok := strings.CutPrefix(name, filterSet); ok && guestNIC.MatchString(nic) {
+		if nic, ok := strings.CutPrefix(name, filterSet); ok && proxmox.NetworkSlots.Has(nic) {
 			v.refuse(at, "is what spoof_protection makes: configure it there")
 		}
 		v.members(at, value)
 	}
 	for nic, value := range m.Spoofing.Elements() {
 		at := path.Root("spoof_protection").AtMapKey(nic)
-		if !guestNIC.MatchString(nic) {
+		if !proxmox.NetworkSlots.Has(nic) {
 			v.refuse(at, "is not the slot of a network device, such as net0")
 		}
 		v.members(at, value)

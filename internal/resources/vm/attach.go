@@ -28,7 +28,7 @@ func (d *vmDraft) checkAttach(at path.Path, slot string, disk map[string]attr.Va
 	}
 	var unused []string
 	for slot, device := range settings.Entries(d.State.Values["devices"]) {
-		if held, err := codec.ParseDisk(settings.TextOf(device)); err == nil && strings.HasPrefix(slot, "unused") {
+		if held, err := codec.ParseDisk(settings.TextOf(device)); err == nil && proxmox.UnusedSlots.Has(slot) {
 			unused = append(unused, held.Volume)
 		}
 	}

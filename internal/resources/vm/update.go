@@ -63,16 +63,16 @@ func (a *vmApply) wait(ctx context.Context) error {
 	}
 	switch a.Plan.Text("wait_for") {
 	case waitAgent:
-		return guests.Poll(ctx, "the guest agent", func() (bool, error) {
+		return a.Poll(ctx, "the guest agent", func() (bool, error) {
 			err := a.Client.VMs.AgentPing(ctx, a.Guest.Node, a.Guest.VMID)
 			return err == nil, err
 		})
 	case waitCloudInit:
-		return guests.Poll(ctx, "cloud-init in the guest", func() (bool, error) {
+		return a.Poll(ctx, "cloud-init in the guest", func() (bool, error) {
 			return a.Client.VMs.CloudInitDone(ctx, a.Guest.Node, a.Guest.VMID)
 		})
 	case guests.WaitAddresses:
-		return guests.Poll(ctx, "the VM's addresses", func() (bool, error) {
+		return a.Poll(ctx, "the VM's addresses", func() (bool, error) {
 			found, err := askAddresses(ctx, a.Client, a.Latest, a.Plan)
 			return found.Complete(), err
 		})
