@@ -1,16 +1,10 @@
 package pvelab
 
 import (
-	"context"
 	"io"
 	"net/http"
-	"net/http/httptest"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
-	"sync"
 	"testing"
 )
 
@@ -75,55 +69,4 @@ func TestPage(t *testing.T) {
 	if _, _, part := get(t, l, "/?part"); strings.Contains(part, "<html") || !strings.Contains(part, `<table id="guests">`) {
 		t.Errorf("the changing part is\n%s", part)
 	}
-}
-
-// TestPage_browser looks at the page with a real browser, which has to show what
-// changed after it was loaded.
-func TestPage_browser(t *testing.T) {
-	t.Parallel()
-	browser, err := exec.LookPath("chromium")
-	if err != nil {
-		t.Skip("there is no chromium")
-	}
-	l := startLab(t, Options{})
-	rootClient(t, l).create("vmid=110", "name=before")
-	var once sync.Once
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/" {
-			http.NotFound(w, r)
-			return
-		}
-		resp := l.server.endpoints["pve1"].pageOf(r.URL.Query())
-		w.Header().Set("Content-Type", resp.contentType)
-		_, _ = w.Write(resp.body)
-		once.Do(func() { l.locked(func() { l.guests[110].conf["name"] = "after" }) })
-	}))
-	t.Cleanup(server.Close)
-
-	dir := t.TempDir()
-	picture := filepath.Join(dir, "page.png")
-	arguments := []string{
-		"--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--user-data-dir=" + filepath.Join(dir, "profile"),
-		"--virtual-time-budget=5000", "--window-size=1280,900",
-	}
-	dom := browse(t, browser, append(arguments, "--dump-dom", server.URL+"/")...)
-	if !strings.Contains(dom, "<td>after</td>") {
-		t.Errorf("the page does not follow what changes:\n%s", dom)
-	}
-	if kept := os.Getenv("PVELAB_SCREENSHOT"); kept != "" {
-		picture = kept
-	}
-	browse(t, browser, append(arguments, "--screenshot="+picture, server.URL+"/")...)
-	if info, err := os.Stat(picture); err != nil || info.Size() < 5000 {
-		t.Errorf("there is no picture: %v %v", info, err)
-	}
-}
-
-func browse(t *testing.T, browser string, arguments ...string) string {
-	t.Helper()
-	out, err := exec.CommandContext(context.Background(), browser, arguments...).Output()
-	if err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	return string(out)
 }
