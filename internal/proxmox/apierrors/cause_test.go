@@ -71,14 +71,8 @@ func TestRecordedRefusals(t *testing.T) {
 // unrecorded are the texts that nobody has had a real node say for the recordings: they
 // are from its sources, or from nodes of others.
 var unrecorded = []string{
-	`unable to find configuration file for VM`,
-	`(sdn|sdn vnet|sdn subnet|status server entry|ACME account config file|ACME plugin(?: ID)?|mapping|endpoint|matcher) '[^']*' (does not exist|not found|not defined)`,
-	`ha groups have been migrated to rules`,
-	`unable to find configuration file for (?:VM|CT) (\d+)`,
-	`Could not open '`,
 	`got lock request timeout`,
 	`\bFile exists\b`,
-	`no such cluster node '`,
 	`got (no|strange) worker upid`,
 	`starting worker failed`,
 	`: Interrupted system call`,
@@ -110,7 +104,7 @@ func TestTextsAreRecorded(t *testing.T) {
 	var missing []string
 	for _, pattern := range []*regexp.Regexp{
 		textNotFound, textNoConfig, textNoVolume, textLocked, textLockTimeout, textExists, textDigest, textRootOnly, textPermission, textNoPool, textNoNode, textNoQuorum,
-		textNoWorker, textInterrupted, textRunning, textStopped, textAgent, textAgentRefused, textNoTicket, textCSRF, textNoAgentFile, textUnknownParam,
+		textNoWorker, textInterrupted, textRunning, textStillRunning, textStopped, textAgent, textAgentRefused, textNoTicket, textCSRF, textNoAgentFile, textUnknownParam,
 		textNoStorage, textContentRefused, textNoBridge, textNoSpace, textFileTaken, textChecksum,
 	} {
 		for _, alternative := range alternatives(pattern.String()) {
