@@ -4,9 +4,10 @@ import (
 	"context"
 	"sync"
 
-	"terraform-provider-proxmox/internal/proxmox/apierrors"
-
 	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
 // quorum remembers that the warning about it was given: once a run is enough.
@@ -35,6 +36,17 @@ func (d *ProviderData) RequireQuorum(ctx context.Context, diags *diag.Diagnostic
 	err := d.Client.View.CheckQuorum(ctx)
 	AddError(diags, "change anything", err)
 	return err == nil
+}
+
+// MayChange is [ProviderData.RequireQuorum] for a plan as it stands, a destruction too. It
+// asks nothing where nothing changes, or the cluster cannot be asked yet.
+func (b *ResourceBase) MayChange(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) bool {
+	if !b.Ready() || resp.Plan.Raw.Equal(req.State.Raw) {
+		return true
+	}
+	ctx, cancel := b.WithReadTimeout(ctx)
+	defer cancel()
+	return b.Data.RequireQuorum(ctx, &resp.Diagnostics)
 }
 
 // withoutQuorum explains why a node that answers is not believed, and writes nothing.

@@ -23,6 +23,7 @@ func (r *Resource) SpareConfig(context.Context, *tfsdk.State, *diag.Diagnostics)
 // changed. A plan that changes nothing makes no call.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if req.Plan.Raw.IsNull() {
+		r.MayChange(ctx, req, resp)
 		return
 	}
 	d := draft{plan: fields(req.Config.Raw), state: fields(req.State.Raw), diags: &resp.Diagnostics}

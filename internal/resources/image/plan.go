@@ -31,6 +31,7 @@ var endings = map[string]struct {
 // A plan that changes nothing makes no call.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if req.Plan.Raw.IsNull() {
+		r.MayChange(ctx, req, resp)
 		return
 	}
 	d := draft{diags: &resp.Diagnostics, creates: req.State.Raw.IsNull()}

@@ -58,12 +58,13 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 // ModifyPlan plans to apply what waits.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if req.Plan.Raw.IsNull() {
+		r.MayChange(ctx, req, resp)
 		return
 	}
 	plan := framework.Get[model](ctx, req.Plan, &resp.Diagnostics)
 	plan.Applied = types.BoolValue(true)
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, &plan)...)
-	if r.Ready() && !resp.Plan.Raw.Equal(req.State.Raw) {
+	if r.Ready() && !resp.Plan.Raw.Equal(req.State.Raw) && r.MayChange(ctx, req, resp) {
 		use := framework.Use{Capability: "sdn_apply", Action: "apply the cluster's networks"}
 		if use.Check(ctx, r.Data.Client, &resp.Diagnostics) {
 			framework.AddError(&resp.Diagnostics, "look what waits of the cluster's networks", expect(ctx, r.Data.Client))

@@ -30,7 +30,7 @@ func New() resource.Resource { return &Resource{framework.ResourceBase{Name: "sn
 // ModifyPlan refuses a snapshot that PVE could not make of a guest that is there.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	diags := &resp.Diagnostics
-	if !r.Ready() || !req.State.Raw.IsNull() || req.Plan.Raw.IsNull() {
+	if !r.Ready() || !r.MayChange(ctx, req, resp) || !req.State.Raw.IsNull() || req.Plan.Raw.IsNull() {
 		return
 	}
 	plan := framework.Get[model](ctx, req.Plan, diags)
