@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/computed"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
@@ -51,12 +52,6 @@ type backup struct {
 
 // Schema describes the data source.
 func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
-	text := func(doc string) schema.Attribute {
-		return schema.StringAttribute{Computed: true, MarkdownDescription: doc}
-	}
-	number := func(doc string) schema.Attribute {
-		return schema.Int64Attribute{Computed: true, MarkdownDescription: doc}
-	}
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "The backups on all storages of the cluster: which guest was backed up when, and which guests no backup job is about. " +
 			"`restore_from` of `proxmox_vm` and `proxmox_container` takes what it finds.",
@@ -66,19 +61,17 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 			"backups": schema.ListNestedAttribute{
 				Computed: true, MarkdownDescription: "The backups, the newest first.",
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-					"volume_id":  text("The volume's id, such as `local:backup/vzdump-qemu-110-2026_01_31-02_00_00.vma.zst`."),
-					"vmid":       number("The id that the guest had."),
-					"kind":       text("`vm` or `container`."),
-					"node":       text("A node that can read it."),
-					"created":    text("When it was made (RFC 3339)."),
-					"size_bytes": number("What it takes on the storage."),
-					"notes":      text("The first line of its notes."),
-					"protected":  schema.BoolAttribute{Computed: true, MarkdownDescription: "Whether it is protected against its removal."},
+					"volume_id":  computed.String("The volume's id, such as `local:backup/vzdump-qemu-110-2026_01_31-02_00_00.vma.zst`."),
+					"vmid":       computed.Int64("The id that the guest had."),
+					"kind":       computed.String("`vm` or `container`."),
+					"node":       computed.String("A node that can read it."),
+					"created":    computed.String("When it was made (RFC 3339)."),
+					"size_bytes": computed.Int64("What it takes on the storage."),
+					"notes":      computed.String("The first line of its notes."),
+					"protected":  computed.Bool("Whether it is protected against its removal."),
 				}},
 			},
-			"latest": schema.MapAttribute{
-				Computed: true, ElementType: types.StringType, MarkdownDescription: "The `volume_id` of the newest backup of each guest, by its id.",
-			},
+			"latest": computed.StringMap("The `volume_id` of the newest backup of each guest, by its id."),
 			"without_job": schema.ListAttribute{
 				Computed: true, ElementType: types.Int64Type,
 				MarkdownDescription: "The ids of guests that no backup job is about, enabled or not. Null where the token may not know: it takes `Sys.Audit` on `/`.",

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
 	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/computed"
 )
 
 // Schema describes the data source.
@@ -54,20 +55,10 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 
 func lineAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
-		"number": schema.Int64Attribute{
-			Computed: true, MarkdownDescription: "The line's number in the log, of those that are of the time asked for.",
-		},
-		"vmid": schema.Int64Attribute{
-			Computed: true, MarkdownDescription: "The guest that it is about. Null for the node itself.",
-		},
-		"time": schema.StringAttribute{
-			Computed: true, MarkdownDescription: "When it happened, in RFC 3339, UTC. Null for a line of another form.",
-		},
-		"chain": schema.StringAttribute{
-			Computed: true, MarkdownDescription: "The chain of rules that logged it, such as `tap110i0-IN`. Null for a line of another form.",
-		},
-		"text": schema.StringAttribute{
-			Computed: true, MarkdownDescription: "What happened; the whole line where it is of another form.",
-		},
+		"number": computed.Int64("The line's number in the log, of those that are of the time asked for."),
+		"vmid":   computed.Int64("The guest that it is about. Null for the node itself."),
+		"time":   computed.String("When it happened, in RFC 3339, UTC. Null for a line of another form."),
+		"chain":  computed.String("The chain of rules that logged it, such as `tap110i0-IN`. Null for a line of another form."),
+		"text":   computed.String("What happened; the whole line where it is of another form."),
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/computed"
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
@@ -53,12 +54,10 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 			"timeout": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{framework.Duration()}, MarkdownDescription: "How long the VM may take to answer (`30s` unless given).",
 			},
-			"node":          schema.StringAttribute{Computed: true, MarkdownDescription: "The node that the VM is on."},
-			"agent_answers": schema.BoolAttribute{Computed: true, MarkdownDescription: "Whether the agent answers. It does not in a VM that is off or has none."},
-			"service_state": schema.StringAttribute{
-				Computed: true, MarkdownDescription: "`active`, `inactive`, `failed`, `activating` …; null where no service is asked for or the agent does not answer.",
-			},
-			"service_active": schema.BoolAttribute{Computed: true, MarkdownDescription: "Whether the service's state is `active`; null as `service_state`."},
+			"node":           computed.String("The node that the VM is on."),
+			"agent_answers":  computed.Bool("Whether the agent answers. It does not in a VM that is off or has none."),
+			"service_state":  computed.String("`active`, `inactive`, `failed`, `activating` …; null where no service is asked for or the agent does not answer."),
+			"service_active": computed.Bool("Whether the service's state is `active`; null as `service_state`."),
 		},
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/computed"
 )
 
 // Schema describes the data source.
@@ -50,35 +51,27 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 }
 
 func guestAttributes() map[string]schema.Attribute {
-	text := func(doc string) schema.Attribute {
-		return schema.StringAttribute{Computed: true, MarkdownDescription: doc}
-	}
-	flag := func(doc string) schema.Attribute {
-		return schema.BoolAttribute{Computed: true, MarkdownDescription: doc}
-	}
 	return map[string]schema.Attribute{
-		"vmid":     schema.Int64Attribute{Computed: true, MarkdownDescription: "The guest's id."},
-		"kind":     text("`vm` or `container`."),
-		"node":     text("The node that it is on."),
-		"name":     text("Its name; empty for a moment after it was made."),
-		"status":   text("`running`, `stopped`, or `unknown` where its node has not told yet."),
-		"pool":     text("Its pool, empty for none."),
-		"tags":     schema.ListAttribute{Computed: true, ElementType: types.StringType, MarkdownDescription: "Its tags."},
-		"ha_state": text("The HA manager's state of it, such as `started` or `ignored`; empty for a guest that HA does not know."),
-		"ha_requested": text("The state that HA is asked for: `started`, `stopped`, `disabled` or `ignored`; empty for a guest that HA does not know, " +
+		"vmid":     computed.Int64("The guest's id."),
+		"kind":     computed.String("`vm` or `container`."),
+		"node":     computed.String("The node that it is on."),
+		"name":     computed.String("Its name; empty for a moment after it was made."),
+		"status":   computed.String("`running`, `stopped`, or `unknown` where its node has not told yet."),
+		"pool":     computed.String("Its pool, empty for none."),
+		"tags":     computed.StringList("Its tags."),
+		"ha_state": computed.String("The HA manager's state of it, such as `started` or `ignored`; empty for a guest that HA does not know."),
+		"ha_requested": computed.String("The state that HA is asked for: `started`, `stopped`, `disabled` or `ignored`; empty for a guest that HA does not know, " +
 			"null without Sys.Audit on `/`, which is needed to tell."),
-		"marked": flag("Whether it carries a marker of this provider as a guest of its own."),
-		"uid":    text("The marker's uid."),
-		"holds_volumes_of": schema.Int64Attribute{
-			Computed: true, MarkdownDescription: "The id of the container whose volumes this one holds while it is being reinstalled: such a container does not count as marked, and goes by itself.",
-		},
-		"onboot": flag("Whether it starts with its node."),
+		"marked":           computed.Bool("Whether it carries a marker of this provider as a guest of its own."),
+		"uid":              computed.String("The marker's uid."),
+		"holds_volumes_of": computed.Int64("The id of the container whose volumes this one holds while it is being reinstalled: such a container does not count as marked, and goes by itself."),
+		"onboot":           computed.Bool("Whether it starts with its node."),
 		"nics": schema.MapNestedAttribute{
 			Computed: true, MarkdownDescription: "Its network devices by slot.",
 			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-				"mac":     text("The MAC address."),
-				"bridge":  text("The bridge or VNet that it is attached to."),
-				"link_up": flag("Whether its link is up."),
+				"mac":     computed.String("The MAC address."),
+				"bridge":  computed.String("The bridge or VNet that it is attached to."),
+				"link_up": computed.Bool("Whether its link is up."),
 			}},
 		},
 	}

@@ -9,9 +9,9 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	"github.com/hashicorp/terraform-plugin-framework/datasource/schema"
-	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/computed"
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
@@ -45,20 +45,17 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "What the HA manager of the cluster sees to: which guests, where they are, and how they are.",
 		Attributes: map[string]schema.Attribute{
-			"quorate": schema.BoolAttribute{Computed: true, MarkdownDescription: "Whether the node that answers is in touch with most nodes. Otherwise all that it tells may be old."},
-			"master":  schema.StringAttribute{Computed: true, MarkdownDescription: "The node whose manager decides; null where HA was never used."},
-			"nodes": schema.MapAttribute{
-				Computed: true, ElementType: types.StringType,
-				MarkdownDescription: "What HA does on each node: `active`, `idle`, `maintenance mode`, `wait_for_agent_lock`, or `old timestamp - dead?` for one that says nothing any more.",
-			},
+			"quorate": computed.Bool("Whether the node that answers is in touch with most nodes. Otherwise all that it tells may be old."),
+			"master":  computed.String("The node whose manager decides; null where HA was never used."),
+			"nodes":   computed.StringMap("What HA does on each node: `active`, `idle`, `maintenance mode`, `wait_for_agent_lock`, or `old timestamp - dead?` for one that says nothing any more."),
 			"guests": schema.MapNestedAttribute{
 				Computed: true, MarkdownDescription: "The guests that it manages, by id.",
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-					"vmid":            schema.Int64Attribute{Computed: true, MarkdownDescription: "The guest's id."},
-					"type":            schema.StringAttribute{Computed: true, MarkdownDescription: "`vm`, or `ct` for a container."},
-					"node":            schema.StringAttribute{Computed: true, MarkdownDescription: "The node that it is on."},
-					"requested_state": schema.StringAttribute{Computed: true, MarkdownDescription: "What the manager is asked for: `started`, `stopped`, `disabled`, `ignored`."},
-					"state":           schema.StringAttribute{Computed: true, MarkdownDescription: "What it does: `started`, `stopped`, `migrate`, `fence`, `recovery`, `error` …, or `queued` before it has looked."},
+					"vmid":            computed.Int64("The guest's id."),
+					"type":            computed.String("`vm`, or `ct` for a container."),
+					"node":            computed.String("The node that it is on."),
+					"requested_state": computed.String("What the manager is asked for: `started`, `stopped`, `disabled`, `ignored`."),
+					"state":           computed.String("What it does: `started`, `stopped`, `migrate`, `fence`, `recovery`, `error` …, or `queued` before it has looked."),
 				}},
 			},
 		},

@@ -7,9 +7,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	"github.com/hashicorp/terraform-plugin-framework/datasource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
-	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/computed"
 )
 
 // Schema describes the data source.
@@ -28,7 +28,7 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 // Schema describes the data source.
 func (d *listDataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	attributes := nodeAttributes()
-	attributes["name"] = schema.StringAttribute{Computed: true, MarkdownDescription: "The node's name."}
+	attributes["name"] = computed.String("The node's name.")
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Reads all nodes of the cluster. A node that does not answer is listed all the same, with what is known of it.",
 		Attributes: map[string]schema.Attribute{
@@ -37,10 +37,7 @@ func (d *listDataSource) Schema(_ context.Context, _ datasource.SchemaRequest, r
 				MarkdownDescription: "The nodes by name.",
 				NestedObject:        schema.NestedAttributeObject{Attributes: attributes},
 			},
-			"online": schema.ListAttribute{
-				Computed: true, ElementType: types.StringType,
-				MarkdownDescription: "The names of the nodes that are online, sorted.",
-			},
+			"online": computed.StringList("The names of the nodes that are online, sorted."),
 		},
 	}
 }
@@ -49,23 +46,11 @@ func (d *listDataSource) Schema(_ context.Context, _ datasource.SchemaRequest, r
 // known.
 func nodeAttributes() map[string]schema.Attribute {
 	attributes := map[string]schema.Attribute{
-		"status": schema.StringAttribute{
-			Computed:            true,
-			MarkdownDescription: "`online`, `offline` or `unknown`, as the cluster sees it.",
-		},
-		"answers_api": schema.BoolAttribute{
-			Computed: true,
-			MarkdownDescription: "Whether this is the node that answers the provider's requests. " +
-				"Null without `Sys.Audit` on `/`, which is needed to tell.",
-		},
-		"version": schema.StringAttribute{
-			Computed:            true,
-			MarkdownDescription: "The version of Proxmox VE on the node, such as `9.2.11`. Null when the node does not answer.",
-		},
-		"tls_fingerprint": schema.StringAttribute{
-			Computed:            true,
-			MarkdownDescription: "The SHA-256 fingerprint of the node's certificate, as the provider's `tls_fingerprint` takes it. Null when it is not known.",
-		},
+		"status": computed.String("`online`, `offline` or `unknown`, as the cluster sees it."),
+		"answers_api": computed.Bool("Whether this is the node that answers the provider's requests. " +
+			"Null without `Sys.Audit` on `/`, which is needed to tell."),
+		"version":         computed.String("The version of Proxmox VE on the node, such as `9.2.11`. Null when the node does not answer."),
+		"tls_fingerprint": computed.String("The SHA-256 fingerprint of the node's certificate, as the provider's `tls_fingerprint` takes it. Null when it is not known."),
 		"bridges": schema.MapNestedAttribute{
 			Computed: true,
 			MarkdownDescription: "The bridges and VNets that guests can be attached to, by name, as far as the token may see them " +
@@ -86,55 +71,28 @@ func nodeAttributes() map[string]schema.Attribute {
 func sizeAttributes() map[string]schema.Attribute {
 	const audit = " Null without `Sys.Audit` on the node, or when it is offline."
 	return map[string]schema.Attribute{
-		"cpus": schema.Int64Attribute{
-			Computed: true, MarkdownDescription: "The number of logical processors." + audit,
-		},
-		"memory_bytes": schema.Int64Attribute{
-			Computed: true, MarkdownDescription: "The size of the memory." + audit,
-		},
-		"memory_used_bytes": schema.Int64Attribute{
-			Computed: true, MarkdownDescription: "The memory in use." + audit,
-		},
+		"cpus":              computed.Int64("The number of logical processors." + audit),
+		"memory_bytes":      computed.Int64("The size of the memory." + audit),
+		"memory_used_bytes": computed.Int64("The memory in use." + audit),
 	}
 }
 
 func bridgeAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
-		"type": schema.StringAttribute{
-			Computed: true, MarkdownDescription: "`bridge`, `OVSBridge` or `vnet`.",
-		},
-		"active": schema.BoolAttribute{
-			Computed: true, MarkdownDescription: "Whether it is up.",
-		},
-		"cidr": schema.StringAttribute{
-			Computed: true, MarkdownDescription: "The node's own IPv4 address on it. Null when it has none.",
-		},
-		"vlan_aware": schema.BoolAttribute{
-			Computed: true, MarkdownDescription: "Whether it keeps guests' VLANs apart itself.",
-		},
+		"type":       computed.String("`bridge`, `OVSBridge` or `vnet`."),
+		"active":     computed.Bool("Whether it is up."),
+		"cidr":       computed.String("The node's own IPv4 address on it. Null when it has none."),
+		"vlan_aware": computed.Bool("Whether it keeps guests' VLANs apart itself."),
 	}
 }
 
 func storageAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
-		"type": schema.StringAttribute{
-			Computed: true, MarkdownDescription: "The kind of storage, such as `dir`, `lvmthin` or `nfs`.",
-		},
-		"content_types": schema.SetAttribute{
-			Computed: true, ElementType: types.StringType,
-			MarkdownDescription: "What it may hold: `images` (disks of VMs), `rootdir` (container volumes), `iso`, `vztmpl`, `backup`, `snippets`, `import`.",
-		},
-		"enabled": schema.BoolAttribute{
-			Computed: true, MarkdownDescription: "Whether it is enabled.",
-		},
-		"active": schema.BoolAttribute{
-			Computed: true, MarkdownDescription: "Whether the node can use it now.",
-		},
-		"shared": schema.BoolAttribute{
-			Computed: true, MarkdownDescription: "Whether all nodes see the same content.",
-		},
-		"available_bytes": schema.Int64Attribute{
-			Computed: true, MarkdownDescription: "The free space. Null when it is not active.",
-		},
+		"type":            computed.String("The kind of storage, such as `dir`, `lvmthin` or `nfs`."),
+		"content_types":   computed.StringSet("What it may hold: `images` (disks of VMs), `rootdir` (container volumes), `iso`, `vztmpl`, `backup`, `snippets`, `import`."),
+		"enabled":         computed.Bool("Whether it is enabled."),
+		"active":          computed.Bool("Whether the node can use it now."),
+		"shared":          computed.Bool("Whether all nodes see the same content."),
+		"available_bytes": computed.Int64("The free space. Null when it is not active."),
 	}
 }

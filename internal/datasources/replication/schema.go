@@ -6,9 +6,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	"github.com/hashicorp/terraform-plugin-framework/datasource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
-	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/computed"
 )
 
 // Schema describes the data source.
@@ -23,7 +23,7 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 				Optional: true, Validators: []validator.String{framework.Duration()},
 				MarkdownDescription: "How old a replica may be to be ready, such as `5m`. Any age will do unless set.",
 			},
-			"ready": schema.BoolAttribute{Computed: true, MarkdownDescription: "Whether there are jobs and all of them are ready."},
+			"ready": computed.Bool("Whether there are jobs and all of them are ready."),
 			"jobs": schema.ListNestedAttribute{
 				Computed: true, MarkdownDescription: "The jobs.",
 				NestedObject: schema.NestedAttributeObject{Attributes: jobAttributes()},
@@ -33,32 +33,23 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 }
 
 func jobAttributes() map[string]schema.Attribute {
-	text := func(doc string) schema.Attribute {
-		return schema.StringAttribute{Computed: true, MarkdownDescription: doc}
-	}
 	return map[string]schema.Attribute{
-		"id":        text("The guest's id with a number, such as `101-0`."),
-		"vmid":      schema.Int64Attribute{Computed: true, MarkdownDescription: "The guest's id."},
-		"source":    text("The node that the guest is on."),
-		"target":    text("The node that the volumes are copied to."),
-		"schedule":  text("When it runs, as a calendar event."),
-		"comment":   text("The job's comment."),
-		"enabled":   schema.BoolAttribute{Computed: true, MarkdownDescription: "Whether it runs at all."},
-		"last_sync": text("When the last run that succeeded began (RFC 3339, UTC)."),
-		"last_try":  text("When the last run began."),
-		"next_sync": text("When the next run is due."),
-		"duration_seconds": schema.Float64Attribute{
-			Computed: true, MarkdownDescription: "How long the last run took, in seconds.",
-		},
-		"fail_count": schema.Int64Attribute{Computed: true, MarkdownDescription: "How often it has failed since its last success."},
-		"error":      text("What the last run failed with."),
-		"lag_seconds": schema.Int64Attribute{
-			Computed: true, MarkdownDescription: "How long ago the last run that succeeded began, in seconds, by the node's clock. " +
-				"By this machine's clock where the token may not read the node's (Sys.Audit on the node).",
-		},
-		"ready": schema.BoolAttribute{
-			Computed: true, MarkdownDescription: "Whether it is enabled, has not failed since its last success, and lags no more than `max_lag`.",
-		},
-		"problems": schema.ListAttribute{Computed: true, ElementType: types.StringType, MarkdownDescription: "Why it is not ready."},
+		"id":               computed.String("The guest's id with a number, such as `101-0`."),
+		"vmid":             computed.Int64("The guest's id."),
+		"source":           computed.String("The node that the guest is on."),
+		"target":           computed.String("The node that the volumes are copied to."),
+		"schedule":         computed.String("When it runs, as a calendar event."),
+		"comment":          computed.String("The job's comment."),
+		"enabled":          computed.Bool("Whether it runs at all."),
+		"last_sync":        computed.String("When the last run that succeeded began (RFC 3339, UTC)."),
+		"last_try":         computed.String("When the last run began."),
+		"next_sync":        computed.String("When the next run is due."),
+		"duration_seconds": computed.Float64("How long the last run took, in seconds."),
+		"fail_count":       computed.Int64("How often it has failed since its last success."),
+		"error":            computed.String("What the last run failed with."),
+		"lag_seconds": computed.Int64("How long ago the last run that succeeded began, in seconds, by the node's clock. " +
+			"By this machine's clock where the token may not read the node's (Sys.Audit on the node)."),
+		"ready":    computed.Bool("Whether it is enabled, has not failed since its last success, and lags no more than `max_lag`."),
+		"problems": computed.StringList("Why it is not ready."),
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/computed"
 )
 
 // Schema describes the data source.
@@ -45,51 +46,29 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 			"most_recent": schema.BoolAttribute{
 				Optional: true, MarkdownDescription: "Whether to take the newest template if several fit, in place of an error.",
 			},
-			"tags": schema.SetAttribute{
-				Computed: true, ElementType: types.StringType,
-				MarkdownDescription: "The template's tags.",
-			},
-			"boot_disk": schema.StringAttribute{
-				Computed: true,
-				MarkdownDescription: "The slot of the disk that it boots from, such as `scsi0`: the one to grow in a clone. " +
-					"Null when it boots from none.",
-			},
+			"tags": computed.StringSet("The template's tags."),
+			"boot_disk": computed.String("The slot of the disk that it boots from, such as `scsi0`: the one to grow in a clone. " +
+				"Null when it boots from none."),
 			"disks": schema.MapNestedAttribute{
 				Computed:            true,
 				MarkdownDescription: "The template's disks by slot, without CD-ROM and cloud-init drives.",
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-					"volume_id": schema.StringAttribute{
-						Computed: true, MarkdownDescription: "The volume's id, such as `local-lvm:base-9000-disk-0`.",
-					},
-					"storage": schema.StringAttribute{
-						Computed: true, MarkdownDescription: "The storage that it is on.",
-					},
-					"size_gib": schema.Float64Attribute{
-						Computed: true, MarkdownDescription: "Its size in GiB. Null when the template's configuration does not say.",
-					},
+					"volume_id": computed.String("The volume's id, such as `local-lvm:base-9000-disk-0`."),
+					"storage":   computed.String("The storage that it is on."),
+					"size_gib":  computed.Float64("Its size in GiB. Null when the template's configuration does not say."),
 				}},
 			},
 			"network": schema.MapNestedAttribute{
 				Computed:            true,
 				MarkdownDescription: "The template's network interfaces by slot. A clone has them too, with addresses of its own.",
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-					"model": schema.StringAttribute{
-						Computed: true, MarkdownDescription: "The model, such as `virtio`.",
-					},
-					"bridge": schema.StringAttribute{
-						Computed: true, MarkdownDescription: "The bridge that it is attached to. Null when it is attached to none.",
-					},
+					"model":  computed.String("The model, such as `virtio`."),
+					"bridge": computed.String("The bridge that it is attached to. Null when it is attached to none."),
 				}},
 			},
-			"cloud_init": schema.BoolAttribute{
-				Computed:            true,
-				MarkdownDescription: "Whether it has a cloud-init drive, without which a clone's `cloud_init` has no effect.",
-			},
-			"shared": schema.BoolAttribute{
-				Computed: true,
-				MarkdownDescription: "Whether all its disks are on shared storages, so that it can be cloned to another node directly. " +
-					"Null when the token may not see one of the storages.",
-			},
+			"cloud_init": computed.Bool("Whether it has a cloud-init drive, without which a clone's `cloud_init` has no effect."),
+			"shared": computed.Bool("Whether all its disks are on shared storages, so that it can be cloned to another node directly. " +
+				"Null when the token may not see one of the storages."),
 		},
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/computed"
 	"terraform-provider-proxmox/internal/framework/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 )
@@ -62,13 +63,11 @@ func (d *DataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 		d.kind.NameAttribute: schema.StringAttribute{
 			Optional: true, Computed: true, MarkdownDescription: "The guest's name. Where several have it, give `vmid` or `uid`.",
 		},
-		"node":            schema.StringAttribute{Computed: true, MarkdownDescription: "The node that it is on."},
-		"pool":            schema.StringAttribute{Computed: true, MarkdownDescription: "The pool that it is in; null for none."},
-		"status":          schema.StringAttribute{Computed: true, MarkdownDescription: "`running` or `stopped`."},
-		"addresses_stale": schema.BoolAttribute{Computed: true, MarkdownDescription: "Whether the guest did not tell its addresses, so that `addresses` has the configured ones at best."},
-		"devices": schema.MapAttribute{
-			Computed: true, ElementType: types.StringType, MarkdownDescription: "All its volumes, drives and network devices by slot, as PVE writes them.",
-		},
+		"node":            computed.String("The node that it is on."),
+		"pool":            computed.String("The pool that it is in; null for none."),
+		"status":          computed.String("`running` or `stopped`."),
+		"addresses_stale": computed.Bool("Whether the guest did not tell its addresses, so that `addresses` has the configured ones at best."),
+		"devices":         computed.StringMap("All its volumes, drives and network devices by slot, as PVE writes them."),
 	})
 	resp.Schema = schema.Schema{
 		MarkdownDescription: fmt.Sprintf("Everything about one %[1]s, whoever made it, by `vmid`, `uid` or `%[2]s`: all settings of `proxmox_%[3]s`, configured or not. "+

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/computed"
 	"terraform-provider-proxmox/internal/framework/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 )
@@ -75,41 +76,24 @@ func Attributes(w Words) map[string]schema.Attribute {
 			MarkdownDescription: "The pool that the guest is in; the provider's default unless set. Another one moves it, running or not, " +
 				"which needs Pool.Allocate on both pools. Left out, it stays where it is.",
 		},
-		"uid": schema.StringAttribute{
-			Computed: true, MarkdownDescription: "The random id in the guest's marker, by which it is recognised.",
-		},
+		"uid": computed.String("The random id in the guest's marker, by which it is recognised."),
 		"provisioned": schema.BoolAttribute{
 			Computed: true, MarkdownDescription: fmt.Sprintf("Whether the guest was finished: %s. While it is `false`, the next apply finishes it.", w.Made),
 		},
-		"marked": schema.BoolAttribute{
-			Computed: true, MarkdownDescription: "Whether the guest carries its marker. One that has lost it is kept and left alone, see `restore_marker`.",
-		},
-		settings.AppliedName: schema.StringAttribute{
-			Computed: true, MarkdownDescription: "What the provider has to know of its last run: the settings that it applied from the configuration, " +
-				"which return to PVE's default once they are no longer configured, and the slots of the volumes that go with the guest.",
-		},
+		"marked": computed.Bool("Whether the guest carries its marker. One that has lost it is kept and left alone, see `restore_marker`."),
+		settings.AppliedName: computed.String("What the provider has to know of its last run: the settings that it applied from the configuration, " +
+			"which return to PVE's default once they are no longer configured, and the slots of the volumes that go with the guest."),
 		"addresses": schema.MapNestedAttribute{
 			Computed: true, MarkdownDescription: "The addresses of all network devices, by slot, configured here or not.",
 			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-				"mac": schema.StringAttribute{Computed: true, MarkdownDescription: "The device's MAC address."},
-				"ipv4": schema.ListAttribute{
-					Computed: true, ElementType: types.StringType, MarkdownDescription: "Its IPv4 addresses, without prefix length, the configured one first.",
-				},
-				"ipv6": schema.ListAttribute{
-					Computed: true, ElementType: types.StringType, MarkdownDescription: "Its IPv6 addresses, likewise.",
-				},
+				"mac":  computed.String("The device's MAC address."),
+				"ipv4": computed.StringList("Its IPv4 addresses, without prefix length, the configured one first."),
+				"ipv6": computed.StringList("Its IPv6 addresses, likewise."),
 			}},
 		},
-		"ipv4_address": schema.StringAttribute{
-			Computed: true, MarkdownDescription: "The first IPv4 address in `addresses`; null where there is none.",
-		},
-		"ipv6_address": schema.StringAttribute{
-			Computed: true, MarkdownDescription: "The first IPv6 address in `addresses`; null where there is none.",
-		},
-		"reboot_required": schema.SetAttribute{
-			Computed: true, ElementType: types.StringType,
-			MarkdownDescription: "PVE's configuration keys whose new value waits for the guest's next start.",
-		},
+		"ipv4_address":    computed.String("The first IPv4 address in `addresses`; null where there is none."),
+		"ipv6_address":    computed.String("The first IPv6 address in `addresses`; null where there is none."),
+		"reboot_required": computed.StringSet("PVE's configuration keys whose new value waits for the guest's next start."),
 	})
 	return attributes
 }

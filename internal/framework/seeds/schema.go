@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/computed"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/seed"
 )
@@ -61,9 +62,9 @@ func (f Form) Attributes() map[string]schema.Attribute {
 				},
 			},
 		},
-		"volume_id": schema.StringAttribute{Computed: true, MarkdownDescription: "The image's volume id, for a VM's CD-ROM drive."},
-		"sha256":    schema.StringAttribute{Computed: true, MarkdownDescription: "The SHA-256 digest in hex by which the image is named. It is the image's own, but where there is a `password_wo`: for that its version counts, so that nobody can try guesses by it."},
-		"size":      schema.Int64Attribute{Computed: true, MarkdownDescription: "The image's size in bytes, as the storage lists it."},
+		"volume_id": computed.String("The image's volume id, for a VM's CD-ROM drive."),
+		"sha256":    computed.String("The SHA-256 digest in hex by which the image is named. It is the image's own, but where there is a `password_wo`: for that its version counts, so that nobody can try guesses by it."),
+		"size":      computed.Int64("The image's size in bytes, as the storage lists it."),
 	}
 	addText(attributes, "user_data", userData, "The user data. A `#cloud-config` is checked; a script (`#!`), and what another system than cloud-init reads "+
 		"(Talos, Ignition, cloudbase-init), is passed as it is.", "user_data_base64")

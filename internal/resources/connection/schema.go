@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/computed"
 	"terraform-provider-proxmox/internal/privileges"
 )
 
@@ -90,48 +91,36 @@ func declared() map[string]schema.Attribute {
 
 // found are the attributes that say what there is.
 func found() map[string]schema.Attribute {
-	text := func(what string) schema.StringAttribute {
-		return schema.StringAttribute{Computed: true, MarkdownDescription: what}
-	}
 	return map[string]schema.Attribute{
-		"identity":       text("The cluster's name, or `standalone:<node>`. Null when the token may not read it."),
-		"version":        text("The version of Proxmox VE on the node that answers."),
-		"answering_node": text("The node that answers the provider's requests. Null when the token may not read it."),
+		"identity":       computed.String("The cluster's name, or `standalone:<node>`. Null when the token may not read it."),
+		"version":        computed.String("The version of Proxmox VE on the node that answers."),
+		"answering_node": computed.String("The node that answers the provider's requests. Null when the token may not read it."),
 		"nodes": schema.MapNestedAttribute{
 			Computed: true, MarkdownDescription: "The nodes by name.",
 			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-				"online":  schema.BoolAttribute{Computed: true, MarkdownDescription: "Whether the node is online."},
-				"version": text("Its version of Proxmox VE. Null when it does not answer."),
-				"clock_skew_seconds": schema.Int64Attribute{
-					Computed: true, MarkdownDescription: "How far its clock is ahead of this machine's, in steps of ten seconds. " +
-						"Null when it does not answer or without `Sys.Audit` on the node.",
-				},
+				"online":  computed.Bool("Whether the node is online."),
+				"version": computed.String("Its version of Proxmox VE. Null when it does not answer."),
+				"clock_skew_seconds": computed.Int64("How far its clock is ahead of this machine's, in steps of ten seconds. " +
+					"Null when it does not answer or without `Sys.Audit` on the node."),
 			}},
 		},
-		"failure_domains": schema.ListAttribute{
-			Computed: true, ElementType: types.StringType,
-			MarkdownDescription: "What can fail on its own: the names of the nodes that are online, sorted.",
-		},
+		"failure_domains": computed.StringList("What can fail on its own: the names of the nodes that are online, sorted."),
 		"privileges": schema.MapNestedAttribute{
 			Computed: true, MarkdownDescription: "How surely the token holds what each of the `capabilities` needs.",
 			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-				"state": text("`proven`: held on all declared objects, or on all of their kind. `inferred`: held on some objects. `missing`: not held."),
-				"missing": schema.ListAttribute{
-					Computed: true, ElementType: types.StringType, MarkdownDescription: "What is missing, such as `VM.Clone on /vms/9000`.",
-				},
-				"inferred": schema.ListAttribute{
-					Computed: true, ElementType: types.StringType, MarkdownDescription: "What is held on some objects only.",
-				},
+				"state":    computed.String("`proven`: held on all declared objects, or on all of their kind. `inferred`: held on some objects. `missing`: not held."),
+				"missing":  computed.StringList("What is missing, such as `VM.Clone on /vms/9000`."),
+				"inferred": computed.StringList("What is held on some objects only."),
 			}},
 		},
-		"ready": schema.BoolAttribute{Computed: true, MarkdownDescription: "Whether no condition is `unmet`."},
+		"ready": computed.Bool("Whether no condition is `unmet`."),
 		"conditions": schema.ListNestedAttribute{
 			Computed: true, MarkdownDescription: "Everything that was checked, the unmet first.",
 			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-				"type":    text("`cluster`, `quorum`, `version`, `node`, `clock`, `pool`, `capability`, `storage`, `network` or `template`."),
-				"subject": text("What it is about: the node, capability, class or id."),
-				"status":  text("`met`, `unmet`, or `unknown` where the token may not read it or the node does not answer."),
-				"reason":  text("Why, where it is not met; and, where it is unknown, which privilege would tell."),
+				"type":    computed.String("`cluster`, `quorum`, `version`, `node`, `clock`, `pool`, `capability`, `storage`, `network` or `template`."),
+				"subject": computed.String("What it is about: the node, capability, class or id."),
+				"status":  computed.String("`met`, `unmet`, or `unknown` where the token may not read it or the node does not answer."),
+				"reason":  computed.String("Why, where it is not met; and, where it is unknown, which privilege would tell."),
 			}},
 		},
 	}

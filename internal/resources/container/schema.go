@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
-	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/framework/computed"
 	"terraform-provider-proxmox/internal/framework/guests"
 	"terraform-provider-proxmox/internal/lifecycle"
 )
@@ -71,23 +71,12 @@ func placeAttributes() map[string]schema.Attribute {
 // reportedAttributes are found out.
 func reportedAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
-		"addresses_stale": schema.BoolAttribute{
-			Computed: true,
-			MarkdownDescription: "Whether `addresses` are the last known ones, since the container does not run or was not asked yet. " +
-				"Static addresses are those configured; others are the running container's, matched to the interfaces by MAC. " +
-				"Loopback, link-local and multicast addresses are left out.",
-		},
-		"status": schema.StringAttribute{
-			Computed: true, MarkdownDescription: "`running` or `stopped`, as the node says.",
-		},
-		"devices": schema.MapAttribute{
-			Computed: true, ElementType: types.StringType,
-			MarkdownDescription: "All volumes and network interfaces by slot, as PVE writes them, configured here or not; detached volumes are `unused0` and so on.",
-		},
-		"reinstallation": schema.MapAttribute{
-			Computed: true, ElementType: types.StringType,
-			MarkdownDescription: "What the last reinstallation did to each volume, by slot: `kept`, `rebuilt` or `destroyed`. A plan that reinstalls shows it beforehand.",
-		},
+		"addresses_stale": computed.Bool("Whether `addresses` are the last known ones, since the container does not run or was not asked yet. " +
+			"Static addresses are those configured; others are the running container's, matched to the interfaces by MAC. " +
+			"Loopback, link-local and multicast addresses are left out."),
+		"status":         computed.String("`running` or `stopped`, as the node says."),
+		"devices":        computed.StringMap("All volumes and network interfaces by slot, as PVE writes them, configured here or not; detached volumes are `unused0` and so on."),
+		"reinstallation": computed.StringMap("What the last reinstallation did to each volume, by slot: `kept`, `rebuilt` or `destroyed`. A plan that reinstalls shows it beforehand."),
 	}
 }
 

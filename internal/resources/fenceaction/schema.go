@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/computed"
 	"terraform-provider-proxmox/internal/framework/fences"
 	"terraform-provider-proxmox/internal/proxmox"
 )
@@ -76,14 +77,12 @@ func takenAttribute() schema.Attribute {
 			"guests": schema.ListNestedAttribute{
 				Computed: true, MarkdownDescription: "The guests.",
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-					"kind": schema.StringAttribute{Computed: true, MarkdownDescription: "`vm` or `container`."},
-					"vmid": schema.Int64Attribute{Computed: true, MarkdownDescription: "The guest's id."},
-					"ha_requested": schema.StringAttribute{
-						Computed: true, MarkdownDescription: "The state that HA was asked for, such as `started`; empty for a guest that HA does not manage, or where that cannot be read.",
-					},
+					"kind":         computed.String("`vm` or `container`."),
+					"vmid":         computed.Int64("The guest's id."),
+					"ha_requested": computed.String("The state that HA was asked for, such as `started`; empty for a guest that HA does not manage, or where that cannot be read."),
 				}},
 			},
-			"links_up": schema.ListAttribute{Computed: true, ElementType: types.StringType, MarkdownDescription: "The network devices."},
+			"links_up": computed.StringList("The network devices."),
 		},
 	}
 }

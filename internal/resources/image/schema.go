@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
 	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/computed"
 )
 
 var (
@@ -78,14 +79,10 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 				Validators:          []validator.String{stringvalidator.LengthAtMost(255)},
 				MarkdownDescription: "A container template of Proxmox VE's own list, such as `debian-13-standard_13.1-2_amd64.tar.zst`. `pveam available` shows it on a node, `pveam update` renews it.",
 			},
-			"volume_id": schema.StringAttribute{
-				Computed: true, MarkdownDescription: "The file's volume id, such as `local:iso/debian.iso`: what a VM's `cdrom` and a container's `template` take.",
-			},
-			"size_bytes": schema.Int64Attribute{Computed: true, MarkdownDescription: "The file's size in bytes."},
-			"sha256": schema.StringAttribute{
-				Computed: true, MarkdownDescription: "The file's SHA-256, where it is known: of one that was uploaded, or whose `checksum` it is.",
-			},
-			"created_at": schema.StringAttribute{Computed: true, MarkdownDescription: "When the file was written, such as `2026-12-21T10:30:00Z`."},
+			"volume_id":  computed.String("The file's volume id, such as `local:iso/debian.iso`: what a VM's `cdrom` and a container's `template` take."),
+			"size_bytes": computed.Int64("The file's size in bytes."),
+			"sha256":     computed.String("The file's SHA-256, where it is known: of one that was uploaded, or whose `checksum` it is."),
+			"created_at": computed.String("When the file was written, such as `2026-12-21T10:30:00Z`."),
 			"timeouts":   timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true}),
 		},
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/computed"
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
@@ -49,7 +50,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			"triggers": schema.DynamicAttribute{
 				Optional: true, MarkdownDescription: "What it waits for, and is applied for when it changes: `[proxmox_sdn_zone.lab, proxmox_sdn_vnet.web]`.",
 			},
-			"applied":  schema.BoolAttribute{Computed: true, MarkdownDescription: "Whether nothing waits."},
+			"applied":  computed.Bool("Whether nothing waits."),
 			"timeouts": timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true}),
 		},
 	}

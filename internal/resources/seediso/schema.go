@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
 	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/computed"
 	"terraform-provider-proxmox/internal/framework/seeds"
 )
 
@@ -20,9 +21,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 		Optional: true, Computed: true, Validators: []validator.String{framework.NodeName()},
 		MarkdownDescription: "The node to put the image on; the provider's default unless set. On a storage that is not shared, only VMs of this node can use it.",
 	}
-	attributes["uid"] = schema.StringAttribute{
-		Computed: true, MarkdownDescription: "The random id that the image's name begins with.",
-	}
+	attributes["uid"] = computed.String("The random id that the image's name begins with.")
 	attributes["timeouts"] = timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true})
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "An image from which cloud-init sets up guests (NoCloud), uploaded over the API: no SSH and no snippets. " +

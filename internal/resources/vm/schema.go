@@ -10,9 +10,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
-	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/computed"
 	"terraform-provider-proxmox/internal/framework/guests"
 )
 
@@ -70,19 +70,11 @@ func placeAttributes() map[string]schema.Attribute {
 // reportedAttributes are found out.
 func reportedAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
-		"status": schema.StringAttribute{
-			Computed: true, MarkdownDescription: "`running`, `stopped` or `paused` (which is found out where `power` is `paused`), as the node says; `installing` while `wait_for` waits for cloud-init; " +
-				"`gone` where somebody else destroyed the VM and its `seed` is still to be deleted.",
-		},
-		"addresses_stale": schema.BoolAttribute{
-			Computed: true,
-			MarkdownDescription: "Whether `addresses` are the last known ones, since the agent that should know them does not answer. " +
-				"Addresses are the agent's, matched to the devices by MAC, so that interfaces of the guest's own (of containers and bridges) do not show; " +
-				"loopback, link-local and multicast addresses are left out. Without an agent they are those that cloud-init was given.",
-		},
-		"devices": schema.MapAttribute{
-			Computed: true, ElementType: types.StringType,
-			MarkdownDescription: "All drives and network devices by slot, as PVE writes them, configured here or not; detached volumes are `unused0` and so on.",
-		},
+		"status": computed.String("`running`, `stopped` or `paused` (which is found out where `power` is `paused`), as the node says; `installing` while `wait_for` waits for cloud-init; " +
+			"`gone` where somebody else destroyed the VM and its `seed` is still to be deleted."),
+		"addresses_stale": computed.Bool("Whether `addresses` are the last known ones, since the agent that should know them does not answer. " +
+			"Addresses are the agent's, matched to the devices by MAC, so that interfaces of the guest's own (of containers and bridges) do not show; " +
+			"loopback, link-local and multicast addresses are left out. Without an agent they are those that cloud-init was given."),
+		"devices": computed.StringMap("All drives and network devices by slot, as PVE writes them, configured here or not; detached volumes are `unused0` and so on."),
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
 	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/computed"
 	"terraform-provider-proxmox/internal/framework/guests"
 	"terraform-provider-proxmox/internal/framework/settings"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -51,16 +52,10 @@ func (r *Template) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			Optional: true, Validators: []validator.String{framework.PoolName()},
 			MarkdownDescription: "The pool to make the template in; the provider's default unless set. A change makes another template.",
 		},
-		"uid": schema.StringAttribute{
-			Computed: true, MarkdownDescription: "The random id in the template's marker, by which it is recognised.",
-		},
-		"provisioned": schema.BoolAttribute{
-			Computed: true, MarkdownDescription: "Whether the template was finished. While it is `false`, the next apply finishes it.",
-		},
-		settings.AppliedName: schema.StringAttribute{
-			Computed: true, MarkdownDescription: "The settings that were applied from the configuration, which return to PVE's default once they are no longer configured.",
-		},
-		"timeouts": timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true}),
+		"uid":                computed.String("The random id in the template's marker, by which it is recognised."),
+		"provisioned":        computed.Bool("Whether the template was finished. While it is `false`, the next apply finishes it."),
+		settings.AppliedName: computed.String("The settings that were applied from the configuration, which return to PVE's default once they are no longer configured."),
+		"timeouts":           timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true}),
 	})
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "A VM template, made from images, that `proxmox_vm` clones. It has the settings of a VM, which its clones inherit. " +
