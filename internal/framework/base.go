@@ -80,6 +80,28 @@ func (b *DataSourceBase) Configure(_ context.Context, req datasource.ConfigureRe
 	b.Data = providerData(req.ProviderData, &resp.Diagnostics)
 }
 
+// ReadModel is the whole of a Read whose model holds both what is asked for and what is
+// found: fill completes it within the provider's timeout. The action is [AddError]'s.
+func (b *DataSourceBase) ReadModel(
+	ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse,
+	action string, model any, fill func(context.Context, *proxmox.Client) error,
+) {
+	diags := &resp.Diagnostics
+	diags.Append(req.Config.Get(ctx, model)...)
+	client := b.Client(diags)
+	if diags.HasError() {
+		return
+	}
+	ctx, cancel := b.WithReadTimeout(ctx)
+	defer cancel()
+
+	if err := fill(ctx, client); err != nil {
+		AddError(diags, action, err)
+		return
+	}
+	diags.Append(resp.State.Set(ctx, model)...)
+}
+
 func providerData(handed any, diags *diag.Diagnostics) *ProviderData {
 	if handed == nil {
 		return nil

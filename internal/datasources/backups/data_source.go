@@ -82,18 +82,10 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 
 // Read lists the backups.
 func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
-	diags := &resp.Diagnostics
-	state, client := framework.Begin[model](ctx, d.Data, req.Config, diags)
-	if client == nil {
-		return
-	}
-	ctx, cancel := d.WithReadTimeout(ctx)
-	defer cancel()
-	if err := state.read(ctx, client, diags); err != nil {
-		framework.AddError(diags, "list backups", err)
-		return
-	}
-	diags.Append(resp.State.Set(ctx, &state)...)
+	var state model
+	d.ReadModel(ctx, req, resp, "list backups", &state, func(ctx context.Context, client *proxmox.Client) error {
+		return state.read(ctx, client, &resp.Diagnostics)
+	})
 }
 
 func (m *model) read(ctx context.Context, client *proxmox.Client, diags *diag.Diagnostics) error {

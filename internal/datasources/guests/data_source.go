@@ -25,17 +25,8 @@ func NewDataSource() datasource.DataSource {
 
 // Read lists the guests that are asked for.
 func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
-	state, client := framework.Begin[model](ctx, d.Data, req.Config, &resp.Diagnostics)
-	if client == nil {
-		return
-	}
-	ctx, cancel := d.WithReadTimeout(ctx)
-	defer cancel()
-	if err := state.read(ctx, client); err != nil {
-		framework.AddError(&resp.Diagnostics, "list guests", err)
-		return
-	}
-	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
+	var state model
+	d.ReadModel(ctx, req, resp, "list guests", &state, state.read)
 }
 
 // read lists guests. Their configurations are read one by one, and only where

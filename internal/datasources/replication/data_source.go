@@ -25,17 +25,8 @@ func NewDataSource() datasource.DataSource {
 
 // Read reads the jobs and judges them.
 func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
-	state, client := framework.Begin[model](ctx, d.Data, req.Config, &resp.Diagnostics)
-	if client == nil {
-		return
-	}
-	ctx, cancel := d.WithReadTimeout(ctx)
-	defer cancel()
-	if err := state.read(ctx, client); err != nil {
-		framework.AddError(&resp.Diagnostics, "read replication jobs", err)
-		return
-	}
-	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
+	var state model
+	d.ReadModel(ctx, req, resp, "read replication jobs", &state, state.read)
 }
 
 // read lists the jobs that are asked for, each with the state that its node keeps.

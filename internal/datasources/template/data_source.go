@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -55,27 +56,17 @@ func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 // request takes what is asked for out of the configuration.
 func request(ctx context.Context, req datasource.ReadRequest, diags *diag.Diagnostics) wanted {
 	var (
-		vmid       *int64
-		name, node *string
-		mostRecent *bool
-		w          wanted
+		vmid       types.Int64
+		name, node types.String
+		mostRecent types.Bool
+		tags       []string
 	)
-	diags.Append(req.Config.GetAttribute(ctx, path.Root("with_tags"), &w.tags)...)
+	diags.Append(req.Config.GetAttribute(ctx, path.Root("with_tags"), &tags)...)
 	diags.Append(req.Config.GetAttribute(ctx, path.Root("most_recent"), &mostRecent)...)
-	w.mostRecent = mostRecent != nil && *mostRecent
 	diags.Append(req.Config.GetAttribute(ctx, path.Root("vmid"), &vmid)...)
 	diags.Append(req.Config.GetAttribute(ctx, path.Root("name"), &name)...)
 	diags.Append(req.Config.GetAttribute(ctx, path.Root("node"), &node)...)
-	if vmid != nil {
-		w.vmid = int(*vmid)
-	}
-	if name != nil {
-		w.name = *name
-	}
-	if node != nil {
-		w.node = *node
-	}
-	return w
+	return wanted{vmid: int(vmid.ValueInt64()), name: name.ValueString(), tags: tags, node: node.ValueString(), mostRecent: mostRecent.ValueBool()}
 }
 
 func storages(ctx context.Context, client *proxmox.Client, node string, diags *diag.Diagnostics) []proxmox.NodeStorage {
