@@ -185,7 +185,7 @@ func (c *GuestConfig) bootOrder() []string {
 		return nil
 	}
 	order, _ := props.Get("order")
-	return strings.FieldsFunc(order, func(r rune) bool { return strings.ContainsRune(";, \t\x00", r) })
+	return codec.SplitAny(order, ";, \t\x00")
 }
 
 // SMBIOSUUID is the machine's UUID, "" when there is none.

@@ -4,7 +4,6 @@ package guests
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	"golang.org/x/sync/errgroup"
@@ -12,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
 type dataSource struct{ framework.DataSourceBase }
@@ -122,15 +122,11 @@ func (m *model) wants(r proxmox.Resource) bool {
 }
 
 func (m *model) hasTags(r proxmox.Resource) bool {
-	tags := splitTags(r.Tags)
+	tags := codec.SplitList(r.Tags)
 	for _, wanted := range m.Tags {
 		if !slices.Contains(tags, wanted) {
 			return false
 		}
 	}
 	return true
-}
-
-func splitTags(tags string) []string {
-	return strings.FieldsFunc(tags, func(r rune) bool { return strings.ContainsRune(";, ", r) })
 }

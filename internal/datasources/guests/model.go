@@ -9,6 +9,7 @@ import (
 
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
 // model is what is asked for and what was found.
@@ -56,7 +57,7 @@ func kindWord(r proxmox.Resource) string { return strings.ToLower(proxmox.Kind(r
 func newGuest(r proxmox.Resource) *guest {
 	return &guest{
 		VMID: int64(r.VMID), Kind: kindWord(r), Node: r.Node, Name: r.Name, Status: r.Status, Pool: r.Pool,
-		Tags: append([]string{}, splitTags(r.Tags)...), HAState: r.HAState,
+		Tags: append([]string{}, codec.SplitList(r.Tags)...), HAState: r.HAState,
 	}
 }
 

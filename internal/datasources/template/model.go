@@ -2,7 +2,6 @@ package template
 
 import (
 	"slices"
-	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -90,7 +89,7 @@ func allShared(disks map[string]diskModel, storages []proxmox.NodeStorage) *bool
 // tags splits PVE's list, in which ";" separates. An empty list can read back
 // as a blank.
 func tags(list string) []string {
-	all := strings.FieldsFunc(list, func(r rune) bool { return r == ';' || r == ',' || r == ' ' })
+	all := codec.SplitList(list)
 	slices.Sort(all)
 	return append([]string{}, all...)
 }

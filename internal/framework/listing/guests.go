@@ -6,7 +6,6 @@ import (
 	"path"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/listvalidator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
@@ -206,6 +205,6 @@ func (f Filter) hasName(name string) bool {
 }
 
 func (f Filter) hasTags(tags string) bool {
-	held := strings.FieldsFunc(tags, func(r rune) bool { return strings.ContainsRune(";, ", r) })
+	held := codec.SplitList(tags)
 	return !slices.ContainsFunc(f.Tags, func(wanted string) bool { return !slices.Contains(held, wanted) })
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
 // Integers is a set of whole numbers, which PVE writes with commas, such as ids of guests.
@@ -37,7 +39,7 @@ func (Integers) Unknown() attr.Value { return types.SetUnknown(types.Int64Type) 
 // Parse reads PVE's text.
 func (Integers) Parse(text string) (attr.Value, error) {
 	var numbers []int64
-	for _, item := range strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(",; ", r) }) {
+	for _, item := range codec.SplitList(text) {
 		number, err := strconv.ParseInt(item, 10, 64)
 		if err != nil {
 			return nil, fmt.Errorf("%q is no whole number", item)

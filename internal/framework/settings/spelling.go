@@ -5,45 +5,42 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"terraform-provider-proxmox/internal/proxmox/codec"
 )
+
+// Separated is a list that is written with one separator, and read with any of the accepted.
+func Separated(written, accepted string) ListSpelling {
+	return ListSpelling{
+		Split: func(text string) ([]string, error) { return codec.SplitAny(text, accepted), nil },
+		Join:  func(items []string) string { return strings.Join(items, written) },
+	}
+}
+
+// sorted is [Separated] for a list that is read in order, and without doubles.
+func sorted(written, accepted string) ListSpelling {
+	spelling := Separated(written, accepted)
+	spelling.Split = func(text string) ([]string, error) {
+		items := codec.SplitAny(text, accepted)
+		slices.Sort(items)
+		return slices.Compact(items), nil
+	}
+	return spelling
+}
 
 // TagList is how PVE writes tags: it also accepts commas and blanks, and sorts. Most
 // clusters keep them in lower case, which is not said here.
-var TagList = ListSpelling{
-	Split: func(text string) ([]string, error) {
-		tags := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(";, ", r) })
-		slices.Sort(tags)
-		return slices.Compact(tags), nil
-	},
-	Join: func(tags []string) string { return strings.Join(tags, ";") },
-}
+var TagList = sorted(";", ";, ")
 
 // BlankList is how PVE writes name servers and search domains.
-var BlankList = ListSpelling{
-	Split: func(text string) ([]string, error) {
-		return strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(";, ", r) }), nil
-	},
-	Join: func(items []string) string { return strings.Join(items, " ") },
-}
+var BlankList = Separated(" ", ";, ")
 
 // SemicolonList is how PVE writes several values inside a property string.
-var SemicolonList = ListSpelling{
-	Split: func(text string) ([]string, error) {
-		return strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune("; ", r) }), nil
-	},
-	Join: func(items []string) string { return strings.Join(items, ";") },
-}
+var SemicolonList = Separated(";", "; ")
 
 // NameList is how PVE writes names of users, groups or privileges: it also accepts blanks
 // and semicolons, and tells some of them in lines.
-var NameList = ListSpelling{
-	Split: func(text string) ([]string, error) {
-		names := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(",; \n", r) })
-		slices.Sort(names)
-		return slices.Compact(names), nil
-	},
-	Join: func(names []string) string { return strings.Join(names, ",") },
-}
+var NameList = sorted(",", ",; \n")
 
 // KeyList is how PVE writes SSH keys: one a line, percent-encoded as a whole inside
 // the form's own encoding. A text may hold several, as a file of them does, whose

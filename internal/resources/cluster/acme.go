@@ -52,12 +52,7 @@ var acmeAccount = objects.Kind{
 var configID = stringvalidator.RegexMatches(regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9_-]+$`), "a name of letters, digits, hyphens and underscores, beginning with a letter")
 
 // addressList is how PVE takes mail addresses, and how an authority gives them back.
-var addressList = settings.ListSpelling{
-	Split: func(text string) ([]string, error) {
-		return strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(", ;\n", r) }), nil
-	},
-	Join: func(addresses []string) string { return strings.Join(addresses, ",") },
-}
+var addressList = settings.Separated(",", ", ;\n")
 
 // seeAccount finds what the authority says of the account.
 func seeAccount(account proxmox.Object) {

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
 // hotplugDefault is what 1, and no value at all, stand for.
@@ -18,7 +19,7 @@ var hotplugList = settings.ListSpelling{
 		case "1":
 			return hotplugDefault, nil
 		}
-		return strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(";, ", r) }), nil
+		return codec.SplitList(text), nil
 	},
 	Join: func(items []string) string {
 		if len(items) == 0 {
