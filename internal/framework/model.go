@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/proxmox"
 )
@@ -29,4 +30,12 @@ func Begin[M any](ctx context.Context, data *ProviderData, from Source, diags *d
 		return model, nil
 	}
 	return model, client
+}
+
+// TextOrNull is a text as a value, null where it is empty.
+func TextOrNull(text string) types.String {
+	if text == "" {
+		return types.StringNull()
+	}
+	return types.StringValue(text)
 }

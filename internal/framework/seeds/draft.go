@@ -6,6 +6,8 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/framework"
 )
 
 // Draft is a seed whose plan is being made.
@@ -55,7 +57,7 @@ func (d Draft) Plan(ctx context.Context) (Model, error) {
 		// Write-only parts may be others at apply.
 		planned.InstanceID = types.StringUnknown()
 	default:
-		planned.InstanceID = optional(image.InstanceID)
+		planned.InstanceID = framework.TextOrNull(image.InstanceID)
 	}
 	return planned, nil
 }
@@ -89,7 +91,7 @@ func (d Draft) image(ctx context.Context) (Image, error) {
 func (m *Model) Settle(name Name, instanceID string, size int64) {
 	m.VolumeID, m.SHA256, m.Size = types.StringValue(name.String()), types.StringValue(name.Digest), types.Int64Value(size)
 	if m.InstanceID.IsUnknown() {
-		m.InstanceID = optional(instanceID)
+		m.InstanceID = framework.TextOrNull(instanceID)
 	}
 }
 
@@ -101,11 +103,4 @@ func (m *Model) Lose() {
 // forget makes what depends on the image known after apply.
 func (m *Model) forget() {
 	m.VolumeID, m.SHA256, m.Size = types.StringUnknown(), types.StringUnknown(), types.Int64Unknown()
-}
-
-func optional(text string) types.String {
-	if text == "" {
-		return types.StringNull()
-	}
-	return types.StringValue(text)
 }

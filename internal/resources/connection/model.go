@@ -10,6 +10,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework-timeouts/resource/timeouts"
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/framework"
 )
 
 // model is the resource's configuration, plan or state.
@@ -105,8 +107,8 @@ func (a *assessment) into(ctx context.Context, m *model) {
 			cmp.Compare(x.Type, y.Type), cmp.Compare(x.Subject, y.Subject),
 		)
 	})
-	m.Identity, m.AnsweringNode = orNull(a.identity), orNull(a.answering)
-	m.Version = orNull(a.version.String())
+	m.Identity, m.AnsweringNode = framework.TextOrNull(a.identity), framework.TextOrNull(a.answering)
+	m.Version = framework.TextOrNull(a.version.String())
 	m.Ready = types.BoolValue(len(a.unmet()) == 0)
 	m.Nodes = value(types.MapValueFrom(ctx, nodeType, a.nodes))(a)
 	m.Privileges = value(types.MapValueFrom(ctx, privilegeType, a.privileges))(a)
@@ -126,11 +128,4 @@ func (a *assessment) reasons() string {
 		lines = append(lines, strings.TrimSpace(fmt.Sprintf("- %s %s", c.Type, c.Subject))+": "+c.Reason)
 	}
 	return strings.Join(lines, "\n") + "\n\nEverything else is as declared. With require_ready = false this only shows in conditions."
-}
-
-func orNull(text string) types.String {
-	if text == "" {
-		return types.StringNull()
-	}
-	return types.StringValue(text)
 }

@@ -25,5 +25,5 @@ func (j *job) setIdentity(ctx context.Context, id string, identity *tfsdk.Resour
 }
 
 func identityOf(id, uid string) map[string]attr.Value {
-	return map[string]attr.Value{"id": types.StringValue(id), "uid": optional(uid)}
+	return map[string]attr.Value{"id": types.StringValue(id), "uid": framework.TextOrNull(uid)}
 }

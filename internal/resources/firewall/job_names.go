@@ -2,13 +2,13 @@ package firewall
 
 import (
 	"context"
-	"net/netip"
 	"slices"
 	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/resources/firewall/plan"
 )
 
 const accepts = "ACCEPT"
@@ -112,7 +112,7 @@ func (j *job) nameChanges() nameChanges {
 			continue
 		}
 		change := nameChange{name: referenceOf(name), usage: j.usage(referenceOf(name)), do: updateAlias(name, cidr)}
-		change.grows, change.shrinks = !contains(has.CIDR, cidr), !contains(cidr, has.CIDR)
+		change.grows, change.shrinks = !plan.Contains(has.CIDR, cidr), !plan.Contains(cidr, has.CIDR)
 		all = append(all, change)
 	}
 	return all
@@ -139,21 +139,6 @@ func (j *job) memberChanges(set string, has map[string]proxmox.FirewallMember) n
 		}
 	}
 	return all
-}
-
-// contains reports whether a network holds all of another one.
-func contains(outer, inner string) bool {
-	wide, ok := networkOf(outer)
-	narrow, ok2 := networkOf(inner)
-	return ok && ok2 && wide.Bits() <= narrow.Bits() && wide.Contains(narrow.Addr())
-}
-
-func networkOf(cidr string) (netip.Prefix, bool) {
-	if address, err := netip.ParseAddr(cidr); err == nil {
-		return netip.PrefixFrom(address, address.BitLen()), true
-	}
-	prefix, err := netip.ParsePrefix(cidr)
-	return prefix, err == nil
 }
 
 func addMember(set, cidr string, except bool) func(context.Context, *job) error {

@@ -151,7 +151,7 @@ func (a approach) ports(list string) likelihood {
 	}
 	best := never
 	for _, item := range strings.Split(list, ",") {
-		first, last, numeric := portRange(item)
+		first, last, numeric := plan.PortRange(item)
 		switch {
 		case numeric && first <= a.port && a.port <= last, item == a.service && item != "":
 			return surely
@@ -204,7 +204,7 @@ func (a approach) among(set members) likelihood {
 }
 
 func (a approach) in(cidr string) likelihood {
-	if network, ok := networkOf(cidr); ok && network.Contains(a.from) {
+	if network, ok := plan.Network(cidr); ok && network.Contains(a.from) {
 		return surely
 	}
 	return never

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 	"github.com/hashicorp/terraform-plugin-framework/types/basetypes"
 
+	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
@@ -258,7 +259,7 @@ func (m *model) take(had, has ruleset) {
 		m.Spoofing = renewed(membersType, m.Spoofing, hadFilters, filters, members.value, maps.Equal[members, members])
 	}
 	if m.whole || had.comment != "" {
-		m.Comment = optional(has.comment)
+		m.Comment = framework.TextOrNull(has.comment)
 	}
 }
 

@@ -5,13 +5,14 @@ import (
 	"net/netip"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/resources/firewall/plan"
 )
 
 const (
@@ -91,18 +92,11 @@ func ruleValue(r proxmox.FirewallRule) types.Object {
 	}
 	return types.ObjectValueMust(ruleTypes, map[string]attr.Value{
 		"direction": types.StringValue(r.Type), "action": types.StringValue(r.Action), "enabled": enabled,
-		"macro": optional(r.Macro), "protocol": optional(r.Protocol),
-		"source_port": optional(r.SourcePort), "destination_port": optional(r.DestinationPort), "icmp_type": optional(r.ICMPType),
-		"source": optional(r.Source), "destination": optional(r.Destination),
-		"interface": optional(r.Interface), "log_level": optional(r.LogLevel), "comment": optional(r.Comment),
+		"macro": framework.TextOrNull(r.Macro), "protocol": framework.TextOrNull(r.Protocol),
+		"source_port": framework.TextOrNull(r.SourcePort), "destination_port": framework.TextOrNull(r.DestinationPort), "icmp_type": framework.TextOrNull(r.ICMPType),
+		"source": framework.TextOrNull(r.Source), "destination": framework.TextOrNull(r.Destination),
+		"interface": framework.TextOrNull(r.Interface), "log_level": framework.TextOrNull(r.LogLevel), "comment": framework.TextOrNull(r.Comment),
 	})
-}
-
-func optional(text string) types.String {
-	if text == "" {
-		return types.StringNull()
-	}
-	return types.StringValue(text)
 }
 
 // marker marks the rules of a resource that owns only its own.
@@ -238,7 +232,7 @@ const (
 func checkPorts(list string) string {
 	count := 0
 	for _, item := range strings.Split(list, ",") {
-		first, last, numeric := portRange(item)
+		first, last, numeric := plan.PortRange(item)
 		switch {
 		case !numeric && regexp.MustCompile(`^[a-z][a-z0-9_.+-]*$`).MatchString(item):
 			continue
@@ -256,17 +250,6 @@ func checkPorts(list string) string {
 		return "holds more than 15 numbers; a range counts as two"
 	}
 	return ""
-}
-
-// portRange reads "8000:8080", or one port as a range of its own.
-func portRange(item string) (first, last int, numeric bool) {
-	low, high, isRange := strings.Cut(item, ":")
-	if !isRange {
-		high = low
-	}
-	first, err := strconv.Atoi(low)
-	last, err2 := strconv.Atoi(high)
-	return first, last, err == nil && err2 == nil
 }
 
 // checkEnd checks one end of the traffic.

@@ -109,46 +109,21 @@ func blankOr(wide, narrow string, cover func(wide, narrow string) bool) bool {
 // networksCover reports whether each address or network of the narrow list lies
 // in one of the wide list. Names and ranges are not known to.
 func networksCover(wide, narrow string) bool {
-	return each(narrow, func(item string) bool {
-		inner, ok := network(item)
-		return ok && some(wide, func(item string) bool {
-			outer, ok := network(item)
-			return ok && outer.Bits() <= inner.Bits() && outer.Contains(inner.Addr())
-		})
+	return each(narrow, func(inner string) bool {
+		return some(wide, func(outer string) bool { return Contains(outer, inner) })
 	})
-}
-
-func network(text string) (netip.Prefix, bool) {
-	if address, err := netip.ParseAddr(text); err == nil {
-		return netip.PrefixFrom(address, address.BitLen()), true
-	}
-	prefix, err := netip.ParsePrefix(text)
-	return prefix, err == nil
 }
 
 // portsCover reports whether each port or range of the narrow list lies in one
 // of the wide list. A name is only known to be itself.
 func portsCover(wide, narrow string) bool {
 	return each(narrow, func(inner string) bool {
-		first, last, numeric := portRange(inner)
+		first, last, numeric := PortRange(inner)
 		return some(wide, func(outer string) bool {
-			low, high, ok := portRange(outer)
+			low, high, ok := PortRange(outer)
 			return inner == outer || numeric && ok && low <= first && last <= high
 		})
 	})
-}
-
-func portRange(text string) (first, last int, ok bool) {
-	low, high, isRange := strings.Cut(text, ":")
-	if !isRange {
-		high = low
-	}
-	first, err := strconv.Atoi(low)
-	if err != nil {
-		return 0, 0, false
-	}
-	last, err = strconv.Atoi(high)
-	return first, last, err == nil
 }
 
 func each(list string, holds func(string) bool) bool {
@@ -162,4 +137,31 @@ func some(list string, holds func(string) bool) bool {
 		}
 	}
 	return false
+}
+
+// Contains reports whether an address or a network lies inside another one.
+func Contains(outer, inner string) bool {
+	wide, ok := Network(outer)
+	narrow, ok2 := Network(inner)
+	return ok && ok2 && wide.Bits() <= narrow.Bits() && wide.Contains(narrow.Addr())
+}
+
+// Network reads a network, or an address as the network of itself alone.
+func Network(text string) (netip.Prefix, bool) {
+	if address, err := netip.ParseAddr(text); err == nil {
+		return netip.PrefixFrom(address, address.BitLen()), true
+	}
+	prefix, err := netip.ParsePrefix(text)
+	return prefix, err == nil
+}
+
+// PortRange reads a port, or a range such as "80:90". A service's name is not numeric.
+func PortRange(item string) (first, last int, numeric bool) {
+	low, high, isRange := strings.Cut(item, ":")
+	if !isRange {
+		high = low
+	}
+	first, err := strconv.Atoi(low)
+	last, err2 := strconv.Atoi(high)
+	return first, last, err == nil && err2 == nil
 }
