@@ -32,9 +32,7 @@ func (p Permissions) Has(path, privilege string) bool {
 // every path that an ACL names.
 func (s *AccessService) Permissions(ctx context.Context, path string) (Permissions, error) {
 	query := url.Values{}
-	if path != "" {
-		query.Set("path", path)
-	}
+	setGiven(query, "path", path)
 	var answer map[string]map[string]codec.Bool
 	if err := s.c.get(ctx, at("access", "permissions"), query, &answer); err != nil {
 		return nil, err

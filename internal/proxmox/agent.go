@@ -37,12 +37,9 @@ func (s *VMService) AgentPing(ctx context.Context, node string, vmid int) error 
 func (s *VMService) AgentInterfaces(ctx context.Context, node string, vmid int) ([]AgentInterface, error) {
 	var answer struct {
 		Result []struct {
-			Name      string `json:"name"`
-			MAC       string `json:"hardware-address"`
-			Addresses []struct {
-				Address string    `json:"ip-address"`
-				Prefix  codec.Int `json:"prefix"`
-			} `json:"ip-addresses"`
+			Name      string        `json:"name"`
+			MAC       string        `json:"hardware-address"`
+			Addresses []toldAddress `json:"ip-addresses"`
 		} `json:"result"`
 	}
 	if err := s.c.get(ctx, s.path(node, vmid, "agent", "network-get-interfaces"), nil, &answer); err != nil {
@@ -50,17 +47,7 @@ func (s *VMService) AgentInterfaces(ctx context.Context, node string, vmid int) 
 	}
 	interfaces := make([]AgentInterface, len(answer.Result))
 	for i, entry := range answer.Result {
-		interfaces[i] = AgentInterface{Name: entry.Name, MAC: entry.MAC}
-		for _, a := range entry.Addresses {
-			address, err := netip.ParseAddr(a.Address)
-			if err != nil {
-				// An agent's answer is the guest's word: what is no address is
-				// left out.
-				continue
-			}
-			prefix := netip.PrefixFrom(address.WithZone(""), int(a.Prefix))
-			interfaces[i].IPs = append(interfaces[i].IPs, prefix)
-		}
+		interfaces[i] = AgentInterface{Name: entry.Name, MAC: entry.MAC, IPs: prefixesOf(entry.Addresses)}
 	}
 	return interfaces, nil
 }
@@ -200,4 +187,22 @@ func (s *VMService) ServiceState(ctx context.Context, p *ProbeTarget, unit strin
 			return "", err
 		}
 	}
+}
+
+// toldAddress is an address of an interface inside a guest.
+type toldAddress struct {
+	Address string    `json:"ip-address"`
+	Prefix  codec.Int `json:"prefix"`
+}
+
+// prefixesOf reads addresses, without their zones. They are the guest's word: what is no
+// address is left out.
+func prefixesOf(told []toldAddress) []netip.Prefix {
+	var prefixes []netip.Prefix
+	for _, each := range told {
+		if address, err := netip.ParseAddr(each.Address); err == nil {
+			prefixes = append(prefixes, netip.PrefixFrom(address, int(each.Prefix)))
+		}
+	}
+	return prefixes
 }

@@ -170,3 +170,10 @@ func (c *Client) Caller() (user, token string) {
 	user, _, _ = strings.Cut(c.options.TokenID+c.options.Username, "!")
 	return user, c.options.TokenID
 }
+
+// setGiven sets a parameter unless its value is empty.
+func setGiven(params url.Values, name, value string) {
+	if value != "" {
+		params.Set(name, value)
+	}
+}

@@ -228,9 +228,7 @@ func (s *ClusterService) Identity(ctx context.Context) (string, error) {
 // "storage", "sdn") or, with "", of all.
 func (s *ClusterService) Resources(ctx context.Context, kind string) ([]Resource, error) {
 	query := url.Values{}
-	if kind != "" {
-		query.Set("type", kind)
-	}
+	setGiven(query, "type", kind)
 	var resources []Resource
 	err := s.c.get(ctx, at("cluster", "resources"), query, &resources)
 	return resources, err

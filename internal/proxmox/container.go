@@ -3,7 +3,6 @@ package proxmox
 import (
 	"context"
 	"net/http"
-	"net/netip"
 	"net/url"
 	"strconv"
 	"strings"
@@ -48,9 +47,7 @@ func (s *ContainerService) Create(ctx context.Context, r CreateRequest) (codec.U
 	for name, value := range map[string]string{
 		"pool": r.Pool, "password": r.Password, "ssh-public-keys": strings.Join(r.SSHKeys, "\n"),
 	} {
-		if value != "" {
-			params.Set(name, value)
-		}
+		setGiven(params, name, value)
 	}
 	defer s.c.View.Drop(r.Node)
 	return s.c.startTask(ctx, http.MethodPost, at("nodes", r.Node, string(KindContainer)), params)
@@ -87,24 +84,16 @@ func (s *ContainerService) MoveMount(ctx context.Context, own *Owned, slot, stor
 // loopback one too; none where it does not run.
 func (s *ContainerService) Interfaces(ctx context.Context, node string, vmid int) ([]AgentInterface, error) {
 	var answer []struct {
-		Name   string `json:"name"`
-		MAC    string `json:"hwaddr"`
-		Listed []struct {
-			Address string    `json:"ip-address"`
-			Prefix  codec.Int `json:"prefix"`
-		} `json:"ip-addresses"`
+		Name      string        `json:"name"`
+		MAC       string        `json:"hwaddr"`
+		Addresses []toldAddress `json:"ip-addresses"`
 	}
 	if err := s.c.get(ctx, s.path(node, vmid, "interfaces"), nil, &answer); err != nil {
 		return nil, err
 	}
 	interfaces := make([]AgentInterface, len(answer))
 	for i, found := range answer {
-		interfaces[i] = AgentInterface{Name: found.Name, MAC: found.MAC}
-		for _, listed := range found.Listed {
-			if address, err := netip.ParseAddr(listed.Address); err == nil {
-				interfaces[i].IPs = append(interfaces[i].IPs, netip.PrefixFrom(address, int(listed.Prefix)))
-			}
-		}
+		interfaces[i] = AgentInterface{Name: found.Name, MAC: found.MAC, IPs: prefixesOf(found.Addresses)}
 	}
 	return interfaces, nil
 }

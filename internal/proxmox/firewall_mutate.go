@@ -202,18 +202,14 @@ func (s *FirewallService) AddMember(ctx context.Context, p FirewallPermission, s
 	if member.NoMatch {
 		params.Set("nomatch", codec.FormatBool(true))
 	}
-	if member.Comment != "" {
-		params.Set("comment", member.Comment)
-	}
+	setGiven(params, "comment", member.Comment)
 	return s.change(ctx, p, scope, http.MethodPost, []string{"ipset", set}, params)
 }
 
 // UpdateMember changes whether a member of an IP set matches, and its comment.
 func (s *FirewallService) UpdateMember(ctx context.Context, p FirewallPermission, scope FirewallScope, set string, member FirewallMember, digest string) error {
 	params := url.Values{"nomatch": {codec.FormatBool(bool(member.NoMatch))}, "digest": {digest}}
-	if member.Comment != "" {
-		params.Set("comment", member.Comment)
-	}
+	setGiven(params, "comment", member.Comment)
 	return s.change(ctx, p, scope, http.MethodPut, []string{"ipset", set, member.CIDR}, params)
 }
 
@@ -237,9 +233,7 @@ func (s *FirewallService) UpdateAlias(ctx context.Context, p FirewallPermission,
 
 func (a FirewallAlias) params() url.Values {
 	params := url.Values{"name": {a.Name}, "cidr": {a.CIDR}}
-	if a.Comment != "" {
-		params.Set("comment", a.Comment)
-	}
+	setGiven(params, "comment", a.Comment)
 	return params
 }
 
@@ -252,9 +246,7 @@ func (s *FirewallService) DeleteAlias(ctx context.Context, p FirewallPermission,
 // ([IsExists]).
 func (s *FirewallService) CreateGroup(ctx context.Context, p FirewallPermission, scope FirewallScope, comment string) error {
 	params := url.Values{"group": {scope.Group}}
-	if comment != "" {
-		params.Set("comment", comment)
-	}
+	setGiven(params, "comment", comment)
 	return s.group(ctx, p, scope, params)
 }
 

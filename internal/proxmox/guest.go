@@ -205,9 +205,7 @@ func (s *GuestService) Clone(ctx context.Context, r CloneRequest) (codec.UPID, e
 		nameParams[s.kind]: r.Name, "description": r.Description, "target": r.Target,
 		"storage": r.Storage, "pool": r.Pool, "format": r.Format,
 	} {
-		if value != "" {
-			params.Set(name, value)
-		}
+		setGiven(params, name, value)
 	}
 	defer s.c.View.Drop(r.TemplateNode)
 	defer s.c.View.Drop(r.Target)
@@ -245,9 +243,7 @@ func (s *GuestService) Restore(ctx context.Context, r RestoreRequest) (codec.UPI
 		params.Set("archive", r.Archive)
 	}
 	for name, value := range map[string]string{nameParams[s.kind]: r.Name, "description": r.Description, "storage": r.Storage, "pool": r.Pool} {
-		if value != "" {
-			params.Set(name, value)
-		}
+		setGiven(params, name, value)
 	}
 	defer s.c.View.Drop(r.Node)
 	return s.c.startTask(ctx, http.MethodPost, at("nodes", r.Node, string(s.kind)), params)

@@ -120,9 +120,7 @@ type SnapshotRequest struct {
 // and a storage without snapshots fail in the task.
 func (s *GuestService) Snapshot(ctx context.Context, own *Owned, r SnapshotRequest) (codec.UPID, error) {
 	params := url.Values{"snapname": {r.Name}}
-	if r.Description != "" {
-		params.Set("description", r.Description)
-	}
+	setGiven(params, "description", r.Description)
 	if r.Memory {
 		params.Set("vmstate", codec.FormatBool(true))
 	}
@@ -177,9 +175,7 @@ func (s *GuestService) BackUp(ctx context.Context, own *Owned, r BackupRequest) 
 		"notes-template": strings.NewReplacer(`\`, `\\`, "\n", `\n`).Replace(r.Notes),
 		"storage":        r.Storage, "mode": r.Mode, "compress": r.Compress, "prune-backups": r.Keep,
 	} {
-		if value != "" {
-			params.Set(name, value)
-		}
+		setGiven(params, name, value)
 	}
 	if r.Protected {
 		params.Set("protected", codec.FormatBool(true))

@@ -121,9 +121,7 @@ func (m Migration) Images() []string {
 // the same name there.
 func (s *VMService) Migrate(ctx context.Context, own *Owned, target, storage string, running bool) (codec.UPID, error) {
 	params := url.Values{"target": {target}, "with-local-disks": {codec.FormatBool(true)}}
-	if storage != "" {
-		params.Set("targetstorage", storage)
-	}
+	setGiven(params, "targetstorage", storage)
 	if running {
 		params.Set("online", codec.FormatBool(true))
 	}
@@ -135,9 +133,7 @@ func (s *VMService) Migrate(ctx context.Context, own *Owned, target, storage str
 // started anew there. The storage is as in [VMService.Migrate].
 func (s *ContainerService) Migrate(ctx context.Context, own *Owned, target, storage string, running bool, timeout time.Duration) (codec.UPID, error) {
 	params := url.Values{"target": {target}}
-	if storage != "" {
-		params.Set("target-storage", storage)
-	}
+	setGiven(params, "target-storage", storage)
 	if running {
 		params.Set("restart", codec.FormatBool(true))
 		params.Set("timeout", strconv.Itoa(max(1, int(timeout.Seconds()))))

@@ -40,9 +40,7 @@ func (s *PoolService) Exists(ctx context.Context, id string) (bool, error) {
 // Pool.Allocate.
 func (s *PoolService) Create(ctx context.Context, id, comment string) error {
 	params := url.Values{"poolid": {id}}
-	if comment != "" {
-		params.Set("comment", comment)
-	}
+	setGiven(params, "comment", comment)
 	return s.c.call(ctx, http.MethodPost, at("pools"), params, nil)
 }
 

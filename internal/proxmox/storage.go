@@ -114,9 +114,7 @@ func (s *StorageService) Status(ctx context.Context, node, storage string) (Node
 // guests that the token may not read are left out.
 func (s *StorageService) Content(ctx context.Context, node, storage, content string) ([]Volume, error) {
 	query := url.Values{}
-	if content != "" {
-		query.Set("content", content)
-	}
+	setGiven(query, "content", content)
 	var volumes []Volume
 	err := s.c.get(ctx, at("nodes", node, "storage", storage, "content"), query, &volumes)
 	return volumes, err

@@ -58,9 +58,7 @@ func (d Download) begin(ctx context.Context, s *StorageService, to File) (codec.
 		params.Set("checksum-algorithm", d.Algorithm)
 		params.Set("checksum", d.Checksum)
 	}
-	if d.Compression != "" {
-		params.Set("compression", d.Compression)
-	}
+	setGiven(params, "compression", d.Compression)
 	if d.Insecure {
 		params.Set("verify-certificates", "0")
 	}

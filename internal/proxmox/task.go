@@ -174,15 +174,11 @@ func (s *TaskService) Stop(ctx context.Context, upid codec.UPID) error {
 
 func (f TaskFilter) query() url.Values {
 	query := url.Values{"source": {string(TasksAll)}}
-	if f.Source != "" {
-		query.Set("source", string(f.Source))
-	}
+	setGiven(query, "source", string(f.Source))
 	if f.VMID != 0 {
 		query.Set("vmid", strconv.Itoa(f.VMID))
 	}
-	if f.TypeFilter != "" {
-		query.Set("typefilter", f.TypeFilter)
-	}
+	setGiven(query, "typefilter", f.TypeFilter)
 	if !f.Since.IsZero() {
 		query.Set("since", strconv.FormatInt(f.Since.Unix(), 10))
 	}

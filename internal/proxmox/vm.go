@@ -39,9 +39,7 @@ func (s *VMService) Create(ctx context.Context, r CreateVMRequest) (codec.UPID, 
 	for key, value := range r.Settings {
 		params.Set(key, value)
 	}
-	if r.Pool != "" {
-		params.Set("pool", r.Pool)
-	}
+	setGiven(params, "pool", r.Pool)
 	defer s.c.View.Drop(r.Node)
 	return s.c.startTask(ctx, http.MethodPost, at("nodes", r.Node, string(KindVM)), params)
 }
@@ -74,8 +72,6 @@ func (s *VMService) RegenerateCloudInit(ctx context.Context, own *Owned) error {
 // refuses it where a snapshot holds the source.
 func (s *VMService) MoveDisk(ctx context.Context, own *Owned, slot, storage, format string) (codec.UPID, error) {
 	params := url.Values{"disk": {slot}, "storage": {storage}, "delete": {codec.FormatBool(true)}}
-	if format != "" {
-		params.Set("format", format)
-	}
+	setGiven(params, "format", format)
 	return s.task(ctx, own, http.MethodPost, []string{"move_disk"}, params, digested)
 }
