@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -58,16 +59,9 @@ type CloneSpec struct {
 	Progress func(line string)
 }
 
-func (s CloneSpec) node() string {
-	if s.Node == "" {
-		return s.TemplateNode
-	}
-	return s.Node
-}
-
 // target is the node to name in the call: PVE wants none for its own.
 func (s CloneSpec) target() string {
-	if s.node() == s.TemplateNode {
+	if s.Node == s.TemplateNode {
 		return ""
 	}
 	return s.Node
@@ -111,21 +105,17 @@ func (e *UnfinishedError) Error() string {
 // When the context ends in the middle the error is an [*apierrors.InterruptedError] and
 // Created.Guest is filled: [ResumeClone] goes on from there. After any
 // other error Created.Guest is filled if something of ours is, or may be, left.
-func CreateClone(ctx context.Context, c *proxmox.Client, spec CloneSpec) (Created, error) {
-	if bounds := c.VMIDRange(); bounds.Contains(spec.Template) {
-		return Created{}, fmt.Errorf("template %d lies inside the range of guest ids %s, where nothing but guests made here may be", spec.Template, bounds)
+func CreateClone(ctx context.Context, c *proxmox.Client, s CloneSpec) (Created, error) {
+	if bounds := c.VMIDRange(); bounds.Contains(s.Template) {
+		return Created{}, fmt.Errorf("template %d lies inside the range of guest ids %s, where nothing but guests made here may be", s.Template, bounds)
 	}
-	return carryOut(ctx, c, cloneOrder(c, spec))
-}
-
-func cloneOrder(c *proxmox.Client, s CloneSpec) order {
 	kind, capability := proxmox.KindVM, "vm.create"
 	if s.Kind == proxmox.KindContainer {
 		kind, capability = s.Kind, "container.clone"
 	}
 	o := order{
-		kind: kind, node: s.node(), taskNode: s.TemplateNode, storages: []string{s.Storage},
-		name: s.Name, description: s.Description, uid: s.UID, vmid: s.VMID, progress: s.Progress,
+		kind: kind, node: cmp.Or(s.Node, s.TemplateNode), taskNode: s.TemplateNode, storages: []string{s.Storage},
+		name: s.Name, description: s.Description, uid: s.UID, vmid: s.VMID, pool: s.Pool, progress: s.Progress,
 		what: fmt.Sprintf("clone template %d to", s.Template), capability: capability,
 		scope: privileges.Scope{"template": {strconv.Itoa(s.Template)}},
 		call: func(ctx context.Context, vmid int, description string) (codec.UPID, error) {
@@ -135,13 +125,10 @@ func cloneOrder(c *proxmox.Client, s CloneSpec) order {
 			})
 		},
 	}
-	if s.Pool != "" {
-		o.scope["pool"] = []string{s.Pool}
-	}
 	if s.Storage != "" {
 		o.scope[map[proxmox.Kind]string{proxmox.KindVM: "images", proxmox.KindContainer: "rootdir"}[kind]] = []string{s.Storage}
 	}
-	return o
+	return carryOut(ctx, c, o)
 }
 
 // ContainerSpec asks for a new container, unpacked from a template.
@@ -175,14 +162,10 @@ type ContainerSpec struct {
 
 // CreateContainer makes a container as [CreateClone] makes a VM: its marker
 // says "creating" until the caller's last configuration write.
-func CreateContainer(ctx context.Context, c *proxmox.Client, spec ContainerSpec) (Created, error) {
-	return carryOut(ctx, c, containerOrder(c, spec))
-}
-
-func containerOrder(c *proxmox.Client, s ContainerSpec) order {
+func CreateContainer(ctx context.Context, c *proxmox.Client, s ContainerSpec) (Created, error) {
 	o := order{
 		kind: proxmox.KindContainer, node: s.Node, taskNode: s.Node, name: s.Name, description: s.Description,
-		uid: s.UID, source: s.Source, rests: s.Rests, vmid: s.VMID, progress: s.Progress,
+		uid: s.UID, source: s.Source, rests: s.Rests, vmid: s.VMID, pool: s.Pool, progress: s.Progress,
 		what: "unpack " + s.Template + " to", capability: "container.create", scope: privileges.Scope{},
 		call: func(ctx context.Context, vmid int, description string) (codec.UPID, error) {
 			settings := maps.Clone(s.Settings)
@@ -205,10 +188,7 @@ func containerOrder(c *proxmox.Client, s ContainerSpec) order {
 	if storage, _, err := codec.SplitVolID(s.Template); err == nil {
 		o.scope["vztmpl"] = []string{storage}
 	}
-	if s.Pool != "" {
-		o.scope["pool"] = []string{s.Pool}
-	}
-	return o
+	return carryOut(ctx, c, o)
 }
 
 // order is the making of one guest, of whatever kind and by whatever call.
@@ -219,6 +199,8 @@ type order struct {
 	// storages are those that the task writes to.
 	storages               []string
 	name, description, uid string
+	// pool is "" for none. It need not be named in scope.
+	pool string
 	// source and rests are the marker's.
 	source string
 	rests  bool
@@ -265,6 +247,9 @@ func (o order) marker(vmid int) codec.Marker {
 func carryOut(ctx context.Context, c *proxmox.Client, o order) (Created, error) {
 	if err := checkOrder(c, o); err != nil {
 		return Created{}, err
+	}
+	if o.pool != "" {
+		o.scope["pool"] = []string{o.pool}
 	}
 	settled, err := settle(ctx, c, o)
 	if err != nil {

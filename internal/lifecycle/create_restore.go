@@ -33,14 +33,10 @@ type RestoreSpec struct {
 // Restore makes a guest from a backup as [CreateClone] makes one of a template: its marker,
 // which takes the place of the one in the backup, says "creating" until the caller's last
 // configuration write.
-func Restore(ctx context.Context, c *proxmox.Client, spec RestoreSpec) (Created, error) {
-	return carryOut(ctx, c, restoreOrder(c, spec))
-}
-
-func restoreOrder(c *proxmox.Client, s RestoreSpec) order {
+func Restore(ctx context.Context, c *proxmox.Client, s RestoreSpec) (Created, error) {
 	o := order{
 		kind: s.Kind, node: s.Node, taskNode: s.Node, restores: true,
-		name: s.Name, description: s.Description, uid: s.UID, vmid: s.VMID, progress: s.Progress,
+		name: s.Name, description: s.Description, uid: s.UID, vmid: s.VMID, pool: s.Pool, progress: s.Progress,
 		what: "restore " + s.Archive + " to", capability: "vm.restore", scope: privileges.Scope{"source": {proxmox.OwnerOf(s.Archive)}},
 		call: func(ctx context.Context, vmid int, description string) (codec.UPID, error) {
 			return c.Guests(s.Kind).Restore(ctx, proxmox.RestoreRequest{
@@ -59,10 +55,7 @@ func restoreOrder(c *proxmox.Client, s RestoreSpec) order {
 	if storage, _, err := codec.SplitVolID(s.Archive); err == nil {
 		o.scope["backup"] = []string{storage}
 	}
-	if s.Pool != "" {
-		o.scope["pool"] = []string{s.Pool}
-	}
-	return o
+	return carryOut(ctx, c, o)
 }
 
 // clear removes what PVE leaves of a VM that it could not restore: one with nothing, not

@@ -33,14 +33,10 @@ type VMSpec struct {
 // CreateVM makes a VM as [CreateClone] does: its marker says "creating" until the
 // caller's last configuration write. PVE writes the configuration when all volumes are
 // there, and removes them when one cannot be made.
-func CreateVM(ctx context.Context, c *proxmox.Client, spec VMSpec) (Created, error) {
-	return carryOut(ctx, c, vmOrder(c, spec))
-}
-
-func vmOrder(c *proxmox.Client, s VMSpec) order {
+func CreateVM(ctx context.Context, c *proxmox.Client, s VMSpec) (Created, error) {
 	o := order{
 		kind: proxmox.KindVM, node: s.Node, taskNode: s.Node, storages: storagesOf(s.Settings),
-		name: s.Name, description: s.Description, uid: s.UID, vmid: s.VMID, progress: s.Progress,
+		name: s.Name, description: s.Description, uid: s.UID, vmid: s.VMID, pool: s.Pool, progress: s.Progress,
 		what: "make", capability: "vm.create-without-template", scope: privileges.Scope{},
 		call: func(ctx context.Context, vmid int, description string) (codec.UPID, error) {
 			settings := maps.Clone(s.Settings)
@@ -53,10 +49,7 @@ func vmOrder(c *proxmox.Client, s VMSpec) order {
 		},
 	}
 	o.scope["images"] = o.storages
-	if s.Pool != "" {
-		o.scope["pool"] = []string{s.Pool}
-	}
-	return o
+	return carryOut(ctx, c, o)
 }
 
 // storagesOf are the storages that a new VM's disks are made on.
