@@ -8,6 +8,7 @@
 package acctest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -105,9 +106,7 @@ func EachVersion(t *testing.T, test func(t *testing.T, target *Target), lab ...p
 func startLab(t *testing.T, options pvelab.Options) *Target {
 	t.Helper()
 
-	if options.Speed == 0 {
-		options.Speed = labSpeed
-	}
+	options.Speed = cmp.Or(options.Speed, labSpeed)
 	lab, err := pvelab.New(options)
 	must(t, err)
 	must(t, lab.Start())

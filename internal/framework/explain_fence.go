@@ -1,6 +1,7 @@
 package framework
 
 import (
+	"cmp"
 	"errors"
 
 	"terraform-provider-proxmox/internal/fencing"
@@ -50,9 +51,7 @@ func fence(err error) (explanation, bool) {
 // explainBegun adds to the cause what the fence has done by now.
 func explainBegun(begun *fencing.BegunError) explanation {
 	e := explain(begun.Err)
-	if e.cause == "" {
-		e.cause = "it failed when it had begun"
-	}
+	e.cause = cmp.Or(e.cause, "it failed when it had begun")
 	e.said += "\n\n" + sentence(begun.Outcome())
 	return e
 }

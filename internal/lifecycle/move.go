@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -18,10 +19,7 @@ func Move(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *prox
 		if err != nil || disk.Storage() == "" {
 			return fmt.Errorf("%s has no disk %s", guest, slot)
 		}
-		target := storage
-		if target == "" {
-			target = disk.Storage()
-		}
+		target := cmp.Or(storage, disk.Storage())
 		if target == disk.Storage() && (format == "" || format == disk.VolumeFormat()) {
 			return nil
 		}

@@ -200,30 +200,26 @@ func (s *setting) name() string {
 }
 
 func joined(texts []string) *string {
-	text := strings.Join(texts, ",")
-	return &text
+	return new(strings.Join(texts, ","))
 }
 
 func numberText(value *int64) *string {
 	if value == nil {
 		return nil
 	}
-	text := strconv.FormatInt(*value, 10)
-	return &text
+	return new(strconv.FormatInt(*value, 10))
 }
 
 func boolText(value *bool) *string {
 	if value == nil {
 		return nil
 	}
-	text := strconv.FormatBool(*value)
-	return &text
+	return new(strconv.FormatBool(*value))
 }
 
 func rangeText(r *vmidRangeModel) *string {
 	if r == nil {
 		return nil
 	}
-	text := strconv.FormatInt(r.First, 10) + "-" + strconv.FormatInt(r.Last, 10)
-	return &text
+	return new(strconv.FormatInt(r.First, 10) + "-" + strconv.FormatInt(r.Last, 10))
 }

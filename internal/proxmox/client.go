@@ -9,6 +9,7 @@
 package proxmox
 
 import (
+	"cmp"
 	"context"
 	"net/url"
 	"strings"
@@ -57,9 +58,7 @@ type Client struct {
 // New checks the options and builds a client. It makes no request. All
 // problems are returned at once, joined, each an [*OptionError].
 func New(o Options) (*Client, error) {
-	if o.Limits.Requests == 0 {
-		o.Limits.Requests = defaultRequests
-	}
+	o.Limits.Requests = cmp.Or(o.Limits.Requests, defaultRequests)
 	c := &Client{options: o, limits: newLimiter(o.Limits)}
 	var p wire.Problems
 	c.wire = wire.New(o.Connection, o.Limits.Requests, c.askStanding, &p)

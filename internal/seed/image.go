@@ -2,6 +2,7 @@ package seed
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -123,12 +124,12 @@ func layOut(files []file) (head []byte, err error) {
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = firstOf(err, os.RemoveAll(staging)) }()
+	defer func() { err = cmp.Or(err, os.RemoveAll(staging)) }()
 	writer, err := iso9660.NewWriter()
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = firstOf(err, writer.Cleanup()) }()
+	defer func() { err = cmp.Or(err, writer.Cleanup()) }()
 
 	for _, each := range files {
 		hollow := filepath.Join(staging, each.name)
@@ -148,15 +149,6 @@ func layOut(files []file) (head []byte, err error) {
 	}
 	normalise(first.head)
 	return first.head, nil
-}
-
-func firstOf(errs ...error) error {
-	for _, err := range errs {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // headWriter keeps the first bytes of what is written.

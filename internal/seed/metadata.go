@@ -81,8 +81,7 @@ func NetworkConfig(interfaces []Interface, servers, search []string) (string, er
 			DHCP4: each.DHCP4, DHCP6: each.DHCP6, Addresses: each.Addresses,
 		}
 		if each.Auto6 {
-			accept := true
-			e.AcceptRA = &accept
+			e.AcceptRA = new(true)
 		}
 		// "default" is a word that older cloud-inits do not know.
 		if each.Gateway4 != "" {

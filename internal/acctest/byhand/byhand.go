@@ -6,6 +6,7 @@
 package byhand
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -186,10 +187,7 @@ func decode(answer *http.Response, out any) error {
 	}
 
 	if answer.StatusCode/100 != 2 {
-		text := strings.TrimSpace(body.Message)
-		if text == "" {
-			text = answer.Status
-		}
+		text := cmp.Or(strings.TrimSpace(body.Message), answer.Status)
 		for field, problem := range body.Errors {
 			text += "; " + field + ": " + strings.TrimSpace(problem)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"regexp"
 	"strconv"
@@ -135,9 +136,7 @@ func (h *Hand) Clone(ctx context.Context, source, vmid int, name string, extra P
 		return err
 	}
 	params := Params{"newid": vmid, "name": name, "full": 1}
-	for key, value := range extra {
-		params[key] = value
-	}
+	maps.Copy(params, extra)
 
 	return h.Task(ctx, http.MethodPost, path+"/clone", params)
 }
@@ -145,9 +144,7 @@ func (h *Hand) Clone(ctx context.Context, source, vmid int, name string, extra P
 // CreateVM makes an empty VM without disks and waits for it.
 func (h *Hand) CreateVM(ctx context.Context, node string, vmid int, params Params) error {
 	all := Params{"vmid": vmid, "memory": 64}
-	for key, value := range params {
-		all[key] = value
-	}
+	maps.Copy(all, params)
 
 	return h.Task(ctx, http.MethodPost, "/nodes/"+node+"/qemu", all)
 }

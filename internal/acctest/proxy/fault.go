@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -84,12 +85,8 @@ type Broken struct {
 
 // Break asks for a fault. It panics where the path is no regular expression.
 func (p *Proxy) Break(fault Fault) *Broken {
-	if fault.Path == "" {
-		fault.Path = ".*"
-	}
-	if fault.Times == 0 {
-		fault.Times = 1
-	}
+	fault.Path = cmp.Or(fault.Path, ".*")
+	fault.Times = cmp.Or(fault.Times, 1)
 	b := &Broken{
 		Fault: fault, path: regexp.MustCompile("^(?:" + fault.Path + ")$"), proxy: p,
 		left: fault.Times, isReached: make(chan struct{}), isMended: make(chan struct{}),

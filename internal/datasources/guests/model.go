@@ -67,8 +67,7 @@ func (g *guest) wanted(ha map[string]proxmox.HAResource) {
 	if g.Kind == kindContainer {
 		kind = proxmox.KindContainer
 	}
-	requested := ha[proxmox.HASID(kind, int(g.VMID))].Requested
-	g.HAWants = &requested
+	g.HAWants = new(ha[proxmox.HASID(kind, int(g.VMID))].Requested)
 }
 
 // details takes in a guest's configuration. A container that holds the volumes of

@@ -74,8 +74,7 @@ func fromStorage(s proxmox.NodeStorage) storageModel {
 		Type: s.Type, ContentTypes: s.Content, Enabled: bool(s.Enabled), Active: bool(s.Active), Shared: bool(s.Shared),
 	}
 	if s.Active {
-		available := int64(s.Avail)
-		storage.AvailableBytes = &available
+		storage.AvailableBytes = new(int64(s.Avail))
 	}
 	return storage
 }

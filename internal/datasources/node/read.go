@@ -42,8 +42,7 @@ func newReader(ctx context.Context, client *proxmox.Client, diags *diag.Diagnost
 func (r reader) read(ctx context.Context, node proxmox.Node, diags *diag.Diagnostics) model {
 	m := fromNode(node)
 	if r.answering != "" {
-		answers := node.Node == r.answering
-		m.AnswersAPI = &answers
+		m.AnswersAPI = new(node.Node == r.answering)
 	}
 	if !node.Online() {
 		return m

@@ -101,8 +101,7 @@ func (n *nodeJobs) judge(configured proxmox.ReplicationJob, maxLag time.Duration
 	}
 	var lag *int64
 	if age, ok := state.Lag(n.now); ok {
-		seconds := int64(age / time.Second)
-		lag = &seconds
+		lag = new(int64(age / time.Second))
 	}
 	return newJob(state, lag, state.Problems(n.now, maxLag)...)
 }

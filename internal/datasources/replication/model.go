@@ -45,8 +45,7 @@ func newJob(j proxmox.ReplicationJob, lag *int64, problems ...string) job {
 		FailCount: int64(j.FailCount), Error: j.Error, LagSeconds: lag, Ready: len(problems) == 0, Problems: append([]string{}, problems...),
 	}
 	if j.LastTry != 0 {
-		seconds := float64(j.Duration)
-		one.DurationSeconds = &seconds
+		one.DurationSeconds = new(float64(j.Duration))
 	}
 	return one
 }
@@ -56,6 +55,5 @@ func stamp(seconds codec.Int) *string {
 	if seconds <= 1 { // PVE writes 1 for "before everything else"
 		return nil
 	}
-	text := time.Unix(int64(seconds), 0).UTC().Format(time.RFC3339)
-	return &text
+	return new(time.Unix(int64(seconds), 0).UTC().Format(time.RFC3339))
 }

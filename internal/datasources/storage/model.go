@@ -58,12 +58,10 @@ func (m *model) setVolumes(volumes []proxmox.Volume) {
 func fromVolume(v proxmox.Volume) volumeModel {
 	m := volumeModel{ID: v.VolID, Content: v.Content, Format: v.Format, SizeBytes: int64(v.Size), Protected: bool(v.Protected)}
 	if v.VMID != 0 {
-		vmid := int64(v.VMID)
-		m.VMID = &vmid
+		m.VMID = new(int64(v.VMID))
 	}
 	if v.CTime != 0 {
-		created := time.Unix(int64(v.CTime), 0).UTC().Format(time.RFC3339)
-		m.Created = &created
+		m.Created = new(time.Unix(int64(v.CTime), 0).UTC().Format(time.RFC3339))
 	}
 	if v.Notes != "" {
 		m.Notes = &v.Notes

@@ -3,6 +3,7 @@ package template
 import (
 	"slices"
 
+	"terraform-provider-proxmox/internal/framework/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
@@ -62,8 +63,7 @@ func fromConfig(config *proxmox.GuestConfig, storages []proxmox.NodeStorage) mod
 func fromDisk(disk codec.Disk) diskModel {
 	m := diskModel{VolumeID: disk.Volume, Storage: disk.Storage()}
 	if disk.Size != nil {
-		size := float64(*disk.Size) / (1 << 30)
-		m.SizeGiB = &size
+		m.SizeGiB = new(settings.InGiB(*disk.Size))
 	}
 	return m
 }

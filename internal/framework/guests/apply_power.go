@@ -1,6 +1,7 @@
 package guests
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -124,8 +125,5 @@ func (a *Apply) PowerOptions(ctx context.Context) lifecycle.PowerOptions {
 
 // Status is the power that the guest has as far as the apply knows.
 func (a *Apply) Status() string {
-	if a.reached != "" {
-		return a.reached
-	}
-	return a.State.Text("status")
+	return cmp.Or(a.reached, a.State.Text("status"))
 }

@@ -2,6 +2,7 @@ package packed
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -82,11 +83,7 @@ func (s *server) GetResourceIdentitySchemas(
 }
 
 func hide[T any](named map[string]T) {
-	for name := range named {
-		if strings.HasSuffix(name, suffix) {
-			delete(named, name)
-		}
-	}
+	maps.DeleteFunc(named, func(name string, _ T) bool { return strings.HasSuffix(name, suffix) })
 }
 
 // ValidateResourceConfig asks the variant.

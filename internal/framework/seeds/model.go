@@ -1,6 +1,7 @@
 package seeds
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"fmt"
@@ -181,10 +182,7 @@ func (m Model) Image(c Context) (Image, error) {
 		if instanceID == "" {
 			instanceID = seed.InstanceID(c.Scope, files, m.loginID()...)
 		}
-		host := m.HostName.ValueString()
-		if host == "" {
-			host = c.HostName
-		}
+		host := cmp.Or(m.HostName.ValueString(), c.HostName)
 		if files.MetaData, err = seed.MetaData(instanceID, host, login.Keys...); err != nil {
 			return Image{}, err
 		}

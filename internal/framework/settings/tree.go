@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 
@@ -151,10 +152,7 @@ func (s *Setting) None() attr.Value {
 // keyIn is the configuration key of the setting in a slot, or outside of any
 // with "".
 func (s *Setting) keyIn(slotKey string) string {
-	if s.Key != "" {
-		return s.Key
-	}
-	return slotKey
+	return cmp.Or(s.Key, slotKey)
 }
 
 // attribute is the setting's schema.

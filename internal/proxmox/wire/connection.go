@@ -149,9 +149,6 @@ func parseEndpoint(field, endpoint string, p *Problems) string {
 	case strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "":
 		p.Add(field, "must end after the host and port, without a path")
 	}
-	port := u.Port()
-	if port == "" {
-		port = DefaultPort
-	}
+	port := cmp.Or(u.Port(), DefaultPort)
 	return net.JoinHostPort(u.Hostname(), port)
 }

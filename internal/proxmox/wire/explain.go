@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -89,12 +90,7 @@ func readError(req *http.Request, resp *http.Response) *apierrors.Error {
 		}
 	}
 	e.Reason = scrub(e.Reason, sent)
-	if e.Message == "" {
-		e.Message = strings.TrimSpace(e.Reason)
-	}
-	if e.Message == "" {
-		e.Message = http.StatusText(e.Status)
-	}
+	e.Message = cmp.Or(e.Message, strings.TrimSpace(e.Reason), http.StatusText(e.Status))
 	return e
 }
 

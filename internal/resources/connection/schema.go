@@ -2,6 +2,7 @@ package connection
 
 import (
 	"context"
+	"maps"
 
 	"github.com/hashicorp/terraform-plugin-framework-timeouts/resource/timeouts"
 	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
@@ -22,9 +23,7 @@ var contents = []string{"images", "rootdir", "iso", "vztmpl", "import", "snippet
 // Schema describes the resource.
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	attributes := declared()
-	for name, attribute := range found() {
-		attributes[name] = attribute
-	}
+	maps.Copy(attributes, found())
 	attributes["timeouts"] = timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true})
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "What a configuration expects of its cluster: which one it is, what the token may do, which storages and bridges there are on every node. " +

@@ -1,6 +1,7 @@
 package container
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -120,10 +121,7 @@ func (a *containerApply) newVolume(slot string, planned map[string]attr.Value) (
 	if settings.IsKnown(given) {
 		return settings.Prop{Name: "volume", Bare: true}.Put("", settings.TextOf(given))
 	}
-	storage := settings.TextOf(planned["storage"])
-	if storage == "" {
-		storage = a.Defaults.Storage
-	}
+	storage := cmp.Or(settings.TextOf(planned["storage"]), a.Defaults.Storage)
 	if storage == "" {
 		return "", fmt.Errorf("the new volume %s needs a storage: set it, or the provider's defaults.storage", slot)
 	}

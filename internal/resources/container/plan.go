@@ -1,6 +1,7 @@
 package container
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -221,10 +222,7 @@ func (d *containerDraft) storages() map[string]path.Path {
 		if exists && !d.leaves(slot) || settings.IsKnown(volume["volume"]) || volume["storage"] != nil && volume["storage"].IsUnknown() {
 			return
 		}
-		name := settings.TextOf(volume["storage"])
-		if name == "" {
-			name = d.Defaults.Storage
-		}
+		name := cmp.Or(settings.TextOf(volume["storage"]), d.Defaults.Storage)
 		if name != "" {
 			wanted[name] = at
 		}

@@ -1,6 +1,7 @@
 package firewall
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 
@@ -191,9 +192,7 @@ var always = []moment{early, turning, late}
 // moment tells when an option is to be changed from one value to another; ""
 // is PVE's default.
 func (o option) moment(value string) moment {
-	if value == "" {
-		value = o.usual
-	}
+	value = cmp.Or(value, o.usual)
 	switch {
 	case o.closed == "":
 		return turning

@@ -1,6 +1,7 @@
 package image
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"regexp"
@@ -215,10 +216,7 @@ func (d *draft) compareLocal() {
 		d.diags.AddAttributeWarning(path.Root("source_file"), "The file cannot be compared with its source", err.Error()+". It is taken for unchanged.")
 		return
 	}
-	held := d.state.SHA256.ValueString()
-	if held == "" {
-		held = d.local.SHA256
-	}
+	held := cmp.Or(d.state.SHA256.ValueString(), d.local.SHA256)
 	if held != "" && held != found.SHA256 || d.state.isSeen() && found.Size != d.state.SizeBytes.ValueInt64() {
 		d.replace("sha256")
 	}

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -131,12 +132,7 @@ func each(list string, holds func(string) bool) bool {
 }
 
 func some(list string, holds func(string) bool) bool {
-	for _, item := range strings.Split(list, ",") {
-		if holds(item) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(strings.Split(list, ","), holds)
 }
 
 // Contains reports whether an address or a network lies inside another one.
