@@ -17,9 +17,9 @@ import (
 
 // faults are what a call of the provider may meet, each once.
 var faults = []proxy.Fault{
-	{Drop: proxy.Before},
-	{Drop: proxy.After},
-	{Drop: proxy.Body},
+	{Drop: pvelab.DropBefore},
+	{Drop: pvelab.DropAfter},
+	{Drop: pvelab.DropBody},
 	{Status: 595, Text: "No route to host"},
 	{Status: 596, Text: "Connection timed out"},
 	{Status: 596, Text: "Connection timed out", Done: true},

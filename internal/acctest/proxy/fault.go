@@ -14,20 +14,6 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// Drop tells when the connection of a call is cut.
-type Drop string
-
-const (
-	// Never leaves the connection alone.
-	Never Drop = ""
-	// Before cuts it before PVE is told of the call.
-	Before Drop = "before"
-	// After cuts it when PVE has done the call, before the answer.
-	After Drop = "after"
-	// Body cuts it in the middle of the answer's body.
-	Body Drop = "body"
-)
-
 // Fault is what shall happen to some calls.
 type Fault struct {
 	// Method is an HTTP method; empty matches all.
@@ -45,7 +31,7 @@ type Fault struct {
 	// Delay is waited before the call goes on to PVE.
 	Delay time.Duration `json:"delay,omitempty"`
 	// Drop cuts the connection.
-	Drop Drop `json:"drop,omitempty"`
+	Drop pvelab.Drop `json:"drop,omitempty"`
 	// Status and Text are answered instead; PVE is not told of the call, except with
 	// Done. Status 0 leaves the answer as it is.
 	Status int    `json:"status,omitempty"`
@@ -179,7 +165,7 @@ func (b *Broken) through(pass func() ([]byte, error)) ([]byte, error) {
 		}
 	}
 	switch {
-	case b.Drop == Before:
+	case b.Drop == pvelab.DropBefore:
 		return nil, errLost
 	case b.Status != 0 && !b.Done:
 		return b.own(), errEnd
@@ -197,9 +183,9 @@ func (b *Broken) through(pass func() ([]byte, error)) ([]byte, error) {
 		<-b.isMended
 	}
 	switch {
-	case b.Drop == After:
+	case b.Drop == pvelab.DropAfter:
 		return nil, errLost
-	case b.Drop == Body:
+	case b.Drop == pvelab.DropBody:
 		body := bytes.Index(answer, []byte("\r\n\r\n")) + 4
 		return answer[:body+(len(answer)-body)/2], errLost
 	case b.Status != 0:

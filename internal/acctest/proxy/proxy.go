@@ -4,7 +4,7 @@
 // call that it is about. It counts what it passes on, by PVE's own paths.
 //
 //	between, err := proxy.Start("https://pve1:8006", caPEM)
-//	lost := between.Break(proxy.Fault{Method: "POST", Path: ".*/clone", Drop: proxy.After})
+//	lost := between.Break(proxy.Fault{Method: "POST", Path: ".*/clone", Drop: pvelab.DropAfter})
 //	// The provider is given between.URL() and between.CAPEM().
 //	lost.Hits() // 1: PVE has cloned, and the provider was not told.
 //

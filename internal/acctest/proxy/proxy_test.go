@@ -51,16 +51,16 @@ func TestFaults(t *testing.T) {
 		says  string
 		done  bool
 	}{
-		"lost before":   {proxy.Fault{Drop: proxy.Before}, "EOF|reset", false},
-		"lost after":    {proxy.Fault{Drop: proxy.After}, "EOF|reset", true},
-		"cut":           {proxy.Fault{Drop: proxy.Body}, "EOF|reset", true},
+		"lost before":   {proxy.Fault{Drop: pvelab.DropBefore}, "EOF|reset", false},
+		"lost after":    {proxy.Fault{Drop: pvelab.DropAfter}, "EOF|reset", true},
+		"cut":           {proxy.Fault{Drop: pvelab.DropBody}, "EOF|reset", true},
 		"595":           {proxy.Fault{Status: 595, Text: "No route to host"}, "595 No route to host", false},
 		"596 when done": {proxy.Fault{Status: 596, Text: "Connection timed out", Done: true}, "596 Connection timed out", true},
 		"an error":      {proxy.Fault{Status: 500, Text: "out of order"}, "500 out of order", false},
 		"lock time-out": {proxy.LockTimeout("POST", "", 100), "", true}, // A call by hand is made again.
 		"delayed":       {proxy.Fault{Delay: time.Millisecond}, "", true},
-		"not yet":       {proxy.Fault{Skip: 9, Drop: proxy.Before}, "", true},
-		"another call":  {proxy.Fault{Path: "/pool", Drop: proxy.Before}, "", true},
+		"not yet":       {proxy.Fault{Skip: 9, Drop: pvelab.DropBefore}, "", true},
+		"another call":  {proxy.Fault{Path: "/pool", Drop: pvelab.DropBefore}, "", true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -97,7 +97,7 @@ func saysOne(err error, texts []string) bool {
 func TestChanges(t *testing.T) {
 	t.Parallel()
 	_, between, hand := start(t)
-	fault := between.Break(proxy.Fault{Changes: true, Drop: proxy.Before})
+	fault := between.Break(proxy.Fault{Changes: true, Drop: pvelab.DropBefore})
 	must(t, hand.Call(t.Context(), http.MethodGet, "/pools", nil, nil))
 	if err := makePool(t, hand, "test"); err == nil || fault.Hits() != 1 {
 		t.Errorf("the change got %v, after %d hits", err, fault.Hits())

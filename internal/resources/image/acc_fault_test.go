@@ -64,11 +64,11 @@ resource "proxmox_image" "test" {
 }
 `, b.name, local)
 	for _, fault := range []proxy.Fault{
-		{Method: http.MethodPost, Drop: proxy.Before},
-		{Method: http.MethodPost, Drop: proxy.After},
+		{Method: http.MethodPost, Drop: pvelab.DropBefore},
+		{Method: http.MethodPost, Drop: pvelab.DropAfter},
 		{Method: http.MethodPost, Status: 596, Text: "gone", Done: true},
-		{Method: http.MethodDelete, Drop: proxy.Before},
-		{Method: http.MethodDelete, Drop: proxy.After},
+		{Method: http.MethodDelete, Drop: pvelab.DropBefore},
+		{Method: http.MethodDelete, Drop: pvelab.DropAfter},
 	} {
 		for _, config := range []string{b.image("", one), uploaded} {
 			fault.Path = "/nodes/[^/]+/storage/.+"

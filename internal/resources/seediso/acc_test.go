@@ -340,10 +340,10 @@ func TestAccSeedISO_faults(t *testing.T) {
 	t.Parallel()
 	const upload, remove = "/nodes/[^/]+/storage/[^/]+/upload", "/nodes/[^/]+/storage/[^/]+/content/.+"
 	for name, fault := range map[string]proxy.Fault{
-		"an upload's answer lost before": {Method: http.MethodPost, Path: upload, Drop: proxy.Before},
-		"an upload's answer lost after":  {Method: http.MethodPost, Path: upload, Drop: proxy.After},
-		"an upload's answer cut off":     {Method: http.MethodPost, Path: upload, Drop: proxy.Body},
-		"a deletion's answer lost":       {Method: http.MethodDelete, Path: remove, Drop: proxy.After},
+		"an upload's answer lost before": {Method: http.MethodPost, Path: upload, Drop: pvelab.DropBefore},
+		"an upload's answer lost after":  {Method: http.MethodPost, Path: upload, Drop: pvelab.DropAfter},
+		"an upload's answer cut off":     {Method: http.MethodPost, Path: upload, Drop: pvelab.DropBody},
+		"a deletion's answer lost":       {Method: http.MethodDelete, Path: remove, Drop: pvelab.DropAfter},
 		"596 while polling":              {Path: "/nodes/[^/]+/tasks/[^/]+/status", Status: 596, Text: "Connection timed out", Times: 2},
 	} {
 		t.Run(name, func(t *testing.T) {

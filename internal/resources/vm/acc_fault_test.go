@@ -21,16 +21,16 @@ const (
 
 // survived are faults that a user never notices: one apply, one VM.
 var survived = map[string]proxy.Fault{
-	"answer to the clone lost before PVE took it":        {Method: http.MethodPost, Path: clonePath, Drop: proxy.Before},
-	"answer to the clone lost after PVE took it":         {Method: http.MethodPost, Path: clonePath, Drop: proxy.After},
-	"answer to the clone cut in its body":                {Method: http.MethodPost, Path: clonePath, Drop: proxy.Body},
+	"answer to the clone lost before PVE took it":        {Method: http.MethodPost, Path: clonePath, Drop: pvelab.DropBefore},
+	"answer to the clone lost after PVE took it":         {Method: http.MethodPost, Path: clonePath, Drop: pvelab.DropAfter},
+	"answer to the clone cut in its body":                {Method: http.MethodPost, Path: clonePath, Drop: pvelab.DropBody},
 	"596 while polling":                                  {Path: taskStatusPath, Status: 596, Text: "Connection timed out", Times: 3},
 	"500 while polling":                                  {Path: taskStatusPath, Status: 500, Text: "unable to open file", Times: 2},
-	"EOF while polling":                                  {Path: taskStatusPath, Drop: proxy.Before, Times: 3},
+	"EOF while polling":                                  {Path: taskStatusPath, Drop: pvelab.DropBefore, Times: 3},
 	"lock time-out of the clone's call":                  proxy.LockTimeout(http.MethodPost, clonePath, 9000),
 	"lock time-out of the configuration":                 proxy.LockTimeout(http.MethodPut, configPath, 20000),
-	"answer to the configuration lost after PVE took it": {Method: http.MethodPut, Path: configPath, Drop: proxy.After},
-	"answer to the start lost after PVE took it":         {Method: http.MethodPost, Path: "/nodes/[^/]+/qemu/[0-9]+/status/start", Drop: proxy.After},
+	"answer to the configuration lost after PVE took it": {Method: http.MethodPut, Path: configPath, Drop: pvelab.DropAfter},
+	"answer to the start lost after PVE took it":         {Method: http.MethodPost, Path: "/nodes/[^/]+/qemu/[0-9]+/status/start", Drop: pvelab.DropAfter},
 }
 
 func TestAccVM_faultsSurvived(t *testing.T) {

@@ -299,7 +299,7 @@ func TestAccVM_haLostAnswers(t *testing.T) {
 	lose := func(calls ...string) {
 		for _, call := range calls {
 			method, path, _ := strings.Cut(call, " ")
-			broken := target.Proxy.Break(proxy.Fault{Method: method, Path: path, Drop: proxy.After})
+			broken := target.Proxy.Break(proxy.Fault{Method: method, Path: path, Drop: pvelab.DropAfter})
 			t.Cleanup(func() {
 				if broken.Hits() != 1 {
 					t.Errorf("%s was lost %d times", call, broken.Hits())

@@ -126,8 +126,8 @@ func TestAccVM_newKilled(t *testing.T) {
 func TestAccVM_newFaults(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string]proxy.Fault{
-		"answer lost before PVE took it": {Method: http.MethodPost, Path: createPath, Drop: proxy.Before},
-		"answer lost after PVE took it":  {Method: http.MethodPost, Path: createPath, Drop: proxy.After},
+		"answer lost before PVE took it": {Method: http.MethodPost, Path: createPath, Drop: pvelab.DropBefore},
+		"answer lost after PVE took it":  {Method: http.MethodPost, Path: createPath, Drop: pvelab.DropAfter},
 		"lock time-out of the call":      proxy.LockTimeout(http.MethodPost, createPath, 20000),
 	} {
 		t.Run(name, func(t *testing.T) {

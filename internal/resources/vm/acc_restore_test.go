@@ -118,7 +118,7 @@ func TestAccVM_restoreFaults(t *testing.T) {
 	target := acctest.OnlyLab(t, noBackups, pvelab.Options{Speed: fast})
 	stranger, _ := bystander(t, target)
 	backup := backedUp(t, target, stranger)
-	for name, drop := range map[string]proxy.Drop{"before": proxy.Before, "after": proxy.After} {
+	for name, drop := range map[string]pvelab.Drop{"before": pvelab.DropBefore, "after": pvelab.DropAfter} {
 		hits := target.Proxy.Break(proxy.Fault{Method: "POST", Path: createPath, Drop: drop}).Hits
 		workspace, vm := applied(t, target, restored(target, "acc-restore-"+name, backup, ""))
 		if hits() == 0 {

@@ -427,7 +427,7 @@ func TestAccVM_seedFaults(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	const upload = "/nodes/[^/]+/storage/[^/]+/upload"
-	for name, drop := range map[string]proxy.Drop{"before": proxy.Before, "after": proxy.After} {
+	for name, drop := range map[string]pvelab.Drop{"before": pvelab.DropBefore, "after": pvelab.DropAfter} {
 		t.Run("answer lost "+name, func(t *testing.T) {
 			t.Parallel()
 			target := acctest.New(t)

@@ -110,7 +110,7 @@ func TestAccTemplate_killed(t *testing.T) {
 func TestAccTemplate_lostAnswer(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t, pvelab.Options{Speed: fast})
-	fault := target.Proxy.Break(proxy.Fault{Method: http.MethodPost, Path: createPath, Drop: proxy.After})
+	fault := target.Proxy.Break(proxy.Fault{Method: http.MethodPost, Path: createPath, Drop: pvelab.DropAfter})
 	workspace := target.Workspace(t)
 	acctest.Must(t, workspace.Write(golden(t, target, "acc-template", "")))
 	acctest.MustRun(t, workspace, applyArgs...)
