@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -167,18 +168,15 @@ func TestBootstrap(t *testing.T) {
 	if _, err := exec.LookPath("openssl"); err != nil {
 		t.Skip("openssl is not installed")
 	}
-	for _, version := range []string{"9.2", "8.4"} {
-		t.Run(version, func(t *testing.T) {
-			t.Parallel()
-			n := newNode(t, version)
-			n.dryRun(t)
-			n.firstRun(t)
-			n.secondRun(t)
-			n.tokenWorks(t, version)
-			n.reissue(t)
-			n.uninstall(t)
-		})
-	}
+	labtest.EachVersion(t, func(t *testing.T, version string) {
+		n := newNode(t, version)
+		n.dryRun(t)
+		n.firstRun(t)
+		n.secondRun(t)
+		n.tokenWorks(t, version)
+		n.reissue(t)
+		n.uninstall(t)
+	})
 }
 
 // dryRun prints and changes nothing.

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
-	"terraform-provider-proxmox/internal/acctest/needs"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/proxy"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -93,29 +93,18 @@ func EachVersion(t *testing.T, test func(t *testing.T, target *Target), lab ...p
 		return
 	}
 	options := append(lab, pvelab.Options{})[0]
-	for _, version := range []string{"9.2", "8.4"} {
-		t.Run(version, func(t *testing.T) {
-			t.Parallel()
-			of := options
-			of.Version = version
-			test(t, New(t, of))
-		})
-	}
+	labtest.EachVersion(t, func(t *testing.T, version string) {
+		of := options
+		of.Version = version
+		test(t, New(t, of))
+	})
 }
 
 func startLab(t *testing.T, options pvelab.Options) *Target {
 	t.Helper()
 
 	options.Speed = cmp.Or(options.Speed, labSpeed)
-	lab, err := pvelab.New(options)
-	must(t, err)
-	must(t, lab.Start())
-	t.Cleanup(func() {
-		needs.Check(t, lab)
-		if err := lab.Close(); err != nil {
-			t.Errorf("closing the lab: %v", err)
-		}
-	})
+	lab := labtest.Start(t, options)
 
 	id, secret := lab.Token("full")
 

@@ -16,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/cli"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -85,12 +86,9 @@ func TestAccChaos(t *testing.T) {
 	t.Parallel()
 	seed := number(t, "CHAOS_SEED", uint64(time.Now().UnixNano()))
 	t.Logf("CHAOS_SEED=%d", seed)
-	for _, version := range []string{"9.2", "8.4"} {
-		t.Run(version, func(t *testing.T) {
-			t.Parallel()
-			newTrial(t, version, seed).run(time.Duration(number(t, "CHAOS_SECONDS", 15)) * time.Second)
-		})
-	}
+	labtest.EachVersion(t, func(t *testing.T, version string) {
+		newTrial(t, version, seed).run(time.Duration(number(t, "CHAOS_SECONDS", 15)) * time.Second)
+	})
 }
 
 func newTrial(t *testing.T, version string, seed uint64) *trial {

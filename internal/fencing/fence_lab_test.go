@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
-	"terraform-provider-proxmox/internal/acctest/needs"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
@@ -33,17 +33,11 @@ type fenceBench struct {
 func newFenceBench(t *testing.T, version string, change ...func(*proxmox.Options)) *fenceBench {
 	t.Helper()
 
-	lab, err := pvelab.New(pvelab.Options{Version: version, Speed: 300})
-	pvetest.NoError(t, err)
-	pvetest.NoError(t, lab.Start())
-	t.Cleanup(func() {
-		needs.Check(t, lab)
-		pvetest.NoError(t, lab.Close())
-	})
+	lab := labtest.Start(t, pvelab.Options{Version: version, Speed: 300})
 	id, secret := lab.Token("full")
-	b := &fenceBench{Lab: lab}
-	b.admin, err = byhand.New(lab.URL(), id, secret, lab.CAPEM())
+	admin, err := byhand.New(lab.URL(), id, secret, lab.CAPEM())
 	pvetest.NoError(t, err)
+	b := &fenceBench{Lab: lab, admin: admin}
 	o := proxmox.Options{
 		Connection: proxmox.Connection{
 			Endpoint: lab.URL(), TokenID: id, TokenSecret: secret, CAPEM: lab.CAPEM(),
@@ -115,17 +109,6 @@ func (b *fenceBench) settled(t *testing.T, sid, state string) {
 	t.Fatalf("%s does not become %s", sid, state)
 }
 
-func bothVersions(t *testing.T, test func(t *testing.T, version string)) {
-	t.Helper()
-
-	for _, version := range []string{"9.2", "8.4"} {
-		t.Run(version, func(t *testing.T) {
-			t.Parallel()
-			test(t, version)
-		})
-	}
-}
-
 func wantState(t *testing.T, proof Proof, state State, reasons ...string) {
 	t.Helper()
 
@@ -142,7 +125,7 @@ func wantState(t *testing.T, proof Proof, state State, reasons ...string) {
 func TestFenceStop(t *testing.T) {
 	t.Parallel()
 
-	bothVersions(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		for _, tc := range []struct {
 			name    string
 			foreign bool
@@ -201,7 +184,7 @@ func TestFenceStop(t *testing.T) {
 func TestFenceLinks(t *testing.T) {
 	t.Parallel()
 
-	bothVersions(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		b := newFenceBench(t, version)
 		const net0 = "virtio=BC:24:11:00:00:01,bridge=vmbr0,firewall=1,queues=2,tag=7"
 		b.vm(t, "pve2", 101, byhand.Params{"net0": net0, "net1": "virtio=BC:24:11:00:00:02,bridge=vmbr0,link_down=1"})
@@ -236,7 +219,7 @@ func TestFenceLinks(t *testing.T) {
 func TestFenceLapses(t *testing.T) {
 	t.Parallel()
 
-	bothVersions(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		b := newFenceBench(t, version)
 		b.vm(t, "pve2", 101, nil)
 		b.managed(t, "vm:101", "started", "started")
@@ -267,7 +250,7 @@ func TestFenceLapses(t *testing.T) {
 func TestUnfenceAwaitsNode(t *testing.T) {
 	t.Parallel()
 
-	bothVersions(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		b := newFenceBench(t, version, swiftly)
 		b.vm(t, "pve2", 101, nil)
 		f := Request{Action: Stop, Node: "pve2", VMID: 101, Foreign: true}
@@ -319,7 +302,7 @@ func (b *fenceBench) proves(t *testing.T, f Request, state State, calls map[stri
 func TestFenceCalls(t *testing.T) {
 	t.Parallel()
 
-	bothVersions(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		const config, status = "GET /nodes/{node}/qemu/{vmid}/pending", "GET /nodes/{node}/qemu/{vmid}/status/current"
 		b := newFenceBench(t, version)
 		pvetest.NoError(t, b.admin.CreateVM(t.Context(), "pve2", 101, byhand.Params{"net0": linkDown}))
@@ -338,7 +321,7 @@ func TestFenceCalls(t *testing.T) {
 func TestUnfenceAsksHAAgain(t *testing.T) {
 	t.Parallel()
 
-	bothVersions(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		for _, f := range []Request{
 			{Action: Stop, Node: "pve2", VMID: 101, Foreign: true}, {Action: StopGuests, Node: "pve2", Foreign: true},
 		} {
@@ -429,7 +412,7 @@ func (b *fenceBench) both(t *testing.T, first, count int) {
 func TestFenceNode(t *testing.T) {
 	t.Parallel()
 
-	bothVersions(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		b := newFenceBench(t, version)
 		const guests = 60
 		b.both(t, 300, guests)

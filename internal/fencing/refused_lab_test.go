@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 	"terraform-provider-proxmox/pvelab"
@@ -111,7 +112,7 @@ func TestFenceRefused(t *testing.T) {
 		}, check: CheckOnBoot, says: `VM 101`},
 		{name: "HA in error on the node", fence: node, setup: haError, check: CheckHA, says: "error state"},
 	}
-	bothVersions(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		for _, tc := range cases {
 			t.Run(tc.name, func(t *testing.T) {
 				t.Parallel()
@@ -259,7 +260,7 @@ func TestFenceWithFewRights(t *testing.T) {
 			CheckVisible, "Sys.PowerMgmt on /nodes/pve2",
 		},
 	}
-	bothVersions(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		for _, tc := range cases {
 			t.Run(tc.name, func(t *testing.T) {
 				t.Parallel()
@@ -285,7 +286,7 @@ func TestFenceWithFewRights(t *testing.T) {
 func TestFenceUnderHAUnseen(t *testing.T) {
 	t.Parallel()
 
-	bothVersions(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		b := newFenceBench(t, version)
 		b.vm(t, "pve2", 101, nil)
 		b.managed(t, "vm:101", "started", "started")

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 	"terraform-provider-proxmox/pvelab"
@@ -144,7 +145,7 @@ func containerByHand(vmid int) deed {
 func TestFenceStates(t *testing.T) {
 	t.Parallel()
 
-	bothVersions(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		for _, tc := range fenceCases() {
 			t.Run(tc.name, func(t *testing.T) {
 				t.Parallel()
@@ -174,7 +175,7 @@ func TestFenceStates(t *testing.T) {
 func TestFenceUnreadable(t *testing.T) {
 	t.Parallel()
 
-	bothVersions(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		b := newFenceBench(t, version)
 		pvetest.NoError(t, b.admin.CreateVM(t.Context(), "pve2", 101, nil))
 		few := b.as(t, map[string]string{"/": "Sys.Audit"})

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
@@ -72,52 +73,49 @@ func sets(had *map[string]string, pairs ...string) func(map[string]string) (prox
 func TestDestroySurrounded(t *testing.T) {
 	t.Parallel()
 
-	for _, version := range []string{"9.2", "8.4"} {
-		t.Run(version, func(t *testing.T) {
-			t.Parallel()
-			lab, c, guest := surrounded(t, version)
-			ctx := t.Context()
-			var had map[string]string
-			for _, state := range []string{proxmox.HAStarted, proxmox.HAStopped, proxmox.HAIgnored, proxmox.HAStarted} {
-				power, err := SetHA(ctx, c, guest, sets(&had, "state", state), PowerOptions{})
-				pvetest.NoError(t, err)
-				if want := map[string]PowerState{proxmox.HAStarted: PowerRunning, proxmox.HAStopped: PowerStopped}[state]; power != want {
-					t.Errorf("%s makes it %q", state, power)
-				}
+	labtest.EachVersion(t, func(t *testing.T, version string) {
+		lab, c, guest := surrounded(t, version)
+		ctx := t.Context()
+		var had map[string]string
+		for _, state := range []string{proxmox.HAStarted, proxmox.HAStopped, proxmox.HAIgnored, proxmox.HAStarted} {
+			power, err := SetHA(ctx, c, guest, sets(&had, "state", state), PowerOptions{})
+			pvetest.NoError(t, err)
+			if want := map[string]PowerState{proxmox.HAStarted: PowerRunning, proxmox.HAStopped: PowerStopped}[state]; power != want {
+				t.Errorf("%s makes it %q", state, power)
 			}
-			if had["state"] != proxmox.HAIgnored {
-				t.Errorf("HA had %v", had)
-			}
-			both := []string{"pve2", "pve3"}
-			for _, target := range both {
-				pvetest.NoError(t, Replicate(ctx, c, guest, target, both, sets(&had, "schedule", "*/5")))
-				pvetest.NoError(t, Replicate(ctx, c, guest, target, both, sets(&had, "schedule", "*/5")))
-				pvetest.NoError(t, Replicate(ctx, c, guest, target, both, sets(&had, "schedule", "*/6")))
-			}
-			if err := Replicate(ctx, c, guest, "pve1", []string{"pve1"}, sets(&had)); err == nil {
-				t.Error("it is replicated to where it is")
-			}
-			// A job that somebody has marked goes before there is another one.
-			pvetest.NoError(t, lab.admin.Call(ctx, http.MethodDelete, "/cluster/replication/20000-0", nil, nil))
-			pvetest.NoError(t, Replicate(ctx, c, guest, "pve2", both, sets(&had, "schedule", "*/7")))
-			if had != nil {
-				t.Errorf("the new job had %v", had)
-			}
+		}
+		if had["state"] != proxmox.HAIgnored {
+			t.Errorf("HA had %v", had)
+		}
+		both := []string{"pve2", "pve3"}
+		for _, target := range both {
+			pvetest.NoError(t, Replicate(ctx, c, guest, target, both, sets(&had, "schedule", "*/5")))
+			pvetest.NoError(t, Replicate(ctx, c, guest, target, both, sets(&had, "schedule", "*/5")))
+			pvetest.NoError(t, Replicate(ctx, c, guest, target, both, sets(&had, "schedule", "*/6")))
+		}
+		if err := Replicate(ctx, c, guest, "pve1", []string{"pve1"}, sets(&had)); err == nil {
+			t.Error("it is replicated to where it is")
+		}
+		// A job that somebody has marked goes before there is another one.
+		pvetest.NoError(t, lab.admin.Call(ctx, http.MethodDelete, "/cluster/replication/20000-0", nil, nil))
+		pvetest.NoError(t, Replicate(ctx, c, guest, "pve2", both, sets(&had, "schedule", "*/7")))
+		if had != nil {
+			t.Errorf("the new job had %v", had)
+		}
 
-			if _, err := Destroy(ctx, c, guest, DestroyOptions{}); err == nil || !strings.Contains(err.Error(), "HA resources") {
-				t.Errorf("HA and jobs of others go: %v", err)
-			}
-			_, err := Destroy(ctx, c, guest, DestroyOptions{HA: true, Replicas: both})
-			pvetest.NoError(t, err)
-			left, err := c.Replication.Jobs(ctx)
-			pvetest.NoError(t, err)
-			status, err := c.HA.Status(ctx)
-			pvetest.NoError(t, err)
-			if len(left)+len(status.Services) > 0 {
-				t.Errorf("these are left: %v, %v", left, status.Services)
-			}
-		})
-	}
+		if _, err := Destroy(ctx, c, guest, DestroyOptions{}); err == nil || !strings.Contains(err.Error(), "HA resources") {
+			t.Errorf("HA and jobs of others go: %v", err)
+		}
+		_, err := Destroy(ctx, c, guest, DestroyOptions{HA: true, Replicas: both})
+		pvetest.NoError(t, err)
+		left, err := c.Replication.Jobs(ctx)
+		pvetest.NoError(t, err)
+		status, err := c.HA.Status(ctx)
+		pvetest.NoError(t, err)
+		if len(left)+len(status.Services) > 0 {
+			t.Errorf("these are left: %v, %v", left, status.Services)
+		}
+	})
 }
 
 // TestDestroyReplicatedToDeadNode: the copies of a node that is down cannot be removed, which

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
-	"terraform-provider-proxmox/internal/acctest/needs"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -31,13 +31,7 @@ type ids struct {
 func newIDs(t *testing.T, version string) *ids {
 	t.Helper()
 
-	lab, err := pvelab.New(pvelab.Options{Version: version, Speed: 500})
-	pvetest.NoError(t, err)
-	pvetest.NoError(t, lab.Start())
-	t.Cleanup(func() {
-		needs.Check(t, lab)
-		pvetest.NoError(t, lab.Close())
-	})
+	lab := labtest.Start(t, pvelab.Options{Version: version, Speed: 500})
 	return &ids{Lab: lab, admin: handOf(t, lab)}
 }
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"terraform-provider-proxmox/internal/acctest/needs"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
@@ -98,14 +98,7 @@ func labClient(t *testing.T, lab *pvelab.Lab, around ...func(http.RoundTripper) 
 
 func startLab(t *testing.T, version string) *pvelab.Lab {
 	t.Helper()
-	lab, err := pvelab.New(pvelab.Options{Version: version, Speed: labSpeed, NoTemplates: true})
-	pvetest.NoError(t, err)
-	pvetest.NoError(t, lab.Start())
-	t.Cleanup(func() {
-		needs.Check(t, lab)
-		pvetest.NoError(t, lab.Close())
-	})
-	return lab
+	return labtest.Start(t, pvelab.Options{Version: version, Speed: labSpeed, NoTemplates: true})
 }
 
 // database makes a running container with two mount points, of which one is kept.
@@ -139,23 +132,20 @@ func rebuilt(guest proxmox.Guest) ReinstallSpec {
 func TestReinstall(t *testing.T) {
 	t.Parallel()
 
-	for _, version := range []string{"9.2", "8.4"} {
-		t.Run(version, func(t *testing.T) {
-			t.Parallel()
-			lab := startLab(t, version)
-			c := labClient(t, lab)
-			guest := database(t, c)
-			before := lab.Contents(guest.VMID)
-			spec := rebuilt(guest)
-			spec.New.Settings["protection"] = "1" // For the caller to write, when mp0 is back.
-			done, err := Reinstall(t.Context(), c, spec)
-			pvetest.NoError(t, err)
-			if done.Guest.VMID != guest.VMID || done.Guest.UID != pvetest.UIDA {
-				t.Errorf("got %+v", done)
-			}
-			checkRebuilt(t, lab, c, guest, before, false)
-		})
-	}
+	labtest.EachVersion(t, func(t *testing.T, version string) {
+		lab := startLab(t, version)
+		c := labClient(t, lab)
+		guest := database(t, c)
+		before := lab.Contents(guest.VMID)
+		spec := rebuilt(guest)
+		spec.New.Settings["protection"] = "1" // For the caller to write, when mp0 is back.
+		done, err := Reinstall(t.Context(), c, spec)
+		pvetest.NoError(t, err)
+		if done.Guest.VMID != guest.VMID || done.Guest.UID != pvetest.UIDA {
+			t.Errorf("got %+v", done)
+		}
+		checkRebuilt(t, lab, c, guest, before, false)
+	})
 }
 
 // checkRebuilt holds the lab against what a reinstallation has to leave behind.

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
-	"terraform-provider-proxmox/internal/acctest/needs"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -32,22 +32,19 @@ func TestCapabilities(t *testing.T) {
 			t.Errorf("the table has no %s", name)
 		}
 	}
-	for _, version := range []string{"9.2", "8.4"} {
-		t.Run(version, func(t *testing.T) {
-			t.Parallel()
-			b := newBench(t, version)
-			b.talk(t)
-			for _, capability := range privileges.Capabilities() {
-				if capability.IsObject() {
-					continue // Those are tried with their resources.
-				}
-				t.Run(capability.Name, func(t *testing.T) {
-					t.Parallel()
-					b.test(t, capability)
-				})
+	labtest.EachVersion(t, func(t *testing.T, version string) {
+		b := newBench(t, version)
+		b.talk(t)
+		for _, capability := range privileges.Capabilities() {
+			if capability.IsObject() {
+				continue // Those are tried with their resources.
 			}
-		})
-	}
+			t.Run(capability.Name, func(t *testing.T) {
+				t.Parallel()
+				b.test(t, capability)
+			})
+		}
+	})
 }
 
 // bench is a lab with an administrator.
@@ -71,10 +68,7 @@ const (
 func newBench(t *testing.T, version string) *bench {
 	t.Helper()
 
-	lab, err := pvelab.New(pvelab.Options{Version: version, Speed: 500})
-	pvetest.NoError(t, err)
-	pvetest.NoError(t, lab.Start())
-	t.Cleanup(func() { pvetest.NoError(t, lab.Close()) })
+	lab := labtest.Start(t, pvelab.Options{Version: version, Speed: 500})
 	parsed, err := proxmox.ParseVersion(version)
 	pvetest.NoError(t, err)
 	b := &bench{Lab: lab, version: parsed}
@@ -82,7 +76,6 @@ func newBench(t *testing.T, version string) *bench {
 	b.admin, err = byhand.New(lab.URL(), id, secret, lab.CAPEM())
 	pvetest.NoError(t, err)
 	b.last.Store(20000)
-	t.Cleanup(func() { needs.Check(t, lab) })
 	return b
 }
 

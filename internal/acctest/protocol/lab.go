@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/provider"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
-	"terraform-provider-proxmox/internal/acctest/needs"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -42,13 +42,7 @@ func NewLab(t testing.TB, p provider.Provider, token string, block Object) *Lab 
 func NewLabOf(t testing.TB, options pvelab.Options, p provider.Provider, token string, block Object) *Lab {
 	t.Helper()
 
-	lab, err := pvelab.New(options)
-	must(t, err)
-	must(t, lab.Start())
-	t.Cleanup(func() {
-		needs.Check(t, lab)
-		must(t, lab.Close())
-	})
+	lab := labtest.Start(t, options)
 	id, secret := lab.Token("full")
 	hand, err := byhand.New(lab.URL(), id, secret, lab.CAPEM())
 	must(t, err)

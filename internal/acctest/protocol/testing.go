@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -14,22 +15,10 @@ func Must(t testing.TB, err error) {
 	must(t, err)
 }
 
-// EachVersion runs a test against each version of PVE that the lab plays.
-func EachVersion(t *testing.T, test func(t *testing.T, version string)) {
-	t.Helper()
-
-	for _, version := range []string{"9.2", "8.4"} {
-		t.Run(version, func(t *testing.T) {
-			t.Parallel()
-			test(t, version)
-		})
-	}
-}
-
-// EachLab is [EachVersion] with a lab that is made for the version.
+// EachLab is [labtest.EachVersion] with a lab that is made for the version.
 func EachLab(t *testing.T, newLab func(t *testing.T, version string) *Lab, test func(*testing.T, *Lab)) {
 	t.Helper()
-	EachVersion(t, func(t *testing.T, version string) { test(t, newLab(t, version)) })
+	labtest.EachVersion(t, func(t *testing.T, version string) { test(t, newLab(t, version)) })
 }
 
 // Outlast is for a timeout that has to run out while something is waited for. No time is

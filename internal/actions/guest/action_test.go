@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/provider"
 	"terraform-provider-proxmox/pvelab"
@@ -49,7 +50,7 @@ func done(t *testing.T, lab *protocol.Lab, name string, config protocol.Object) 
 
 func TestBackup(t *testing.T) {
 	t.Parallel()
-	protocol.EachVersion(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		lab := newLab(t, version)
 		for vmid, file := range map[int]string{vm: "vzdump-qemu-20000-", container: "vzdump-lxc-20001-"} {
 			config := protocol.Object{"vmid": vmid, "uid": uid, "storage": "local", "notes": "of {{vmid}}\nby hand", "keep": protocol.Object{"last": 1}}
@@ -71,7 +72,7 @@ func TestBackup(t *testing.T) {
 
 func TestRollback(t *testing.T) {
 	t.Parallel()
-	protocol.EachVersion(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		lab := newLab(t, version)
 		ctx := t.Context()
 		for vmid, path := range map[int]string{vm: "/nodes/pve1/qemu/20000", container: "/nodes/pve1/lxc/20001"} {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/provider"
 	"terraform-provider-proxmox/pvelab"
@@ -146,7 +147,7 @@ func TestPowerPlan(t *testing.T) {
 func TestPowerFails(t *testing.T) {
 	t.Parallel()
 
-	protocol.EachVersion(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		var progress []string
 		var diagnostics protocol.Diagnostics
 		start := func(fault pvelab.TaskFault, timeout string) {

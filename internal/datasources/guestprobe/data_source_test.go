@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/provider"
 	"terraform-provider-proxmox/pvelab"
@@ -55,7 +56,7 @@ func probe(t *testing.T, lab *protocol.Lab, config protocol.Object, answers bool
 func TestProbe(t *testing.T) {
 	t.Parallel()
 
-	protocol.EachVersion(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		lab := newLab(t, version)
 		probe(t, lab, protocol.Object{"vmid": 101}, true).Want(t, protocol.Object{"node": "pve1", "service_state": nil, "service_active": nil})
 		probe(t, lab, protocol.Object{"vmid": 101, "service": "nginx"}, true).Want(t, protocol.Object{"service_state": "active", "service_active": true})
@@ -69,7 +70,7 @@ func TestProbe(t *testing.T) {
 func TestProbeRefused(t *testing.T) {
 	t.Parallel()
 
-	protocol.EachVersion(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		lab := newLab(t, version)
 		before := lab.Counters().Snapshot()
 		for says, config := range map[string]protocol.Object{
@@ -94,7 +95,7 @@ func TestProbeRefused(t *testing.T) {
 func TestProbeRights(t *testing.T) {
 	t.Parallel()
 
-	protocol.EachVersion(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		lab := newLab(t, version)
 		probe(t, lab, protocol.Object{"vmid": 101}, true)
 		ping, command := "VM.GuestAgent.Audit", "VM.GuestAgent.Unrestricted"

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/provider"
 	"terraform-provider-proxmox/pvelab"
@@ -59,7 +60,7 @@ func synced(_, job protocol.Object) bool { return job["last_sync"] != nil }
 func TestReplicationReady(t *testing.T) {
 	t.Parallel()
 
-	protocol.EachVersion(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		lab := newLab(t, version)
 		state, first := read(t, lab, protocol.Object{"vmid": 101, "max_lag": "5m"}, synced)
 		state.Want(t, protocol.Object{"ready": true})
@@ -82,7 +83,7 @@ func TestReplicationReady(t *testing.T) {
 func TestReplicationFailingSince(t *testing.T) {
 	t.Parallel()
 
-	protocol.EachVersion(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		lab := newLab(t, version)
 		read(t, lab, protocol.Object{}, synced)
 		lab.Faults().FailReplication(job, "no such pool")
@@ -97,7 +98,7 @@ func TestReplicationFailingSince(t *testing.T) {
 func TestReplicationOfANodeThatIsDown(t *testing.T) {
 	t.Parallel()
 
-	protocol.EachVersion(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		lab := protocol.NewLabOf(t, pvelab.Options{Version: version, Speed: 100}, provider.New("test")(), "full", nil)
 		protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve3", 101, byhand.Params{"scsi0": "local-zfs:1"}))
 		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/replication", byhand.Params{"id": job, "type": "local", "target": "pve2"}, nil))

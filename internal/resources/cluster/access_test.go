@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/provider"
@@ -228,7 +229,7 @@ func TestSecret(t *testing.T) {
 // TestTokenComment says that PVE 8 keeps a token's comment.
 func TestTokenComment(t *testing.T) {
 	t.Parallel()
-	protocol.EachVersion(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		lab := manager(t, version)
 		call{http.MethodPost, "/access/users", byhand.Params{"userid": "ann@pve"}}.make(t, lab)
 		token := lab.Manage(t, "proxmox_user_token")

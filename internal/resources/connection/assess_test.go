@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -97,18 +98,15 @@ func (a *assessment) condition(t *testing.T, kind, subject string) condition {
 func TestDeclarations(t *testing.T) {
 	t.Parallel()
 
-	for _, version := range []string{"9.2", "8.4"} {
-		t.Run(version, func(t *testing.T) {
-			t.Parallel()
-			l := newLab(t, pvelab.Options{Version: version})
-			if version == "8.4" {
-				// VM.Monitor is all of the agent.
-				testDeclarations(t, l, met)
-				return
-			}
-			testDeclarations(t, l, unmet, "VM.GuestAgent.Unrestricted on /vms/{vmid}")
-		})
-	}
+	labtest.EachVersion(t, func(t *testing.T, version string) {
+		l := newLab(t, pvelab.Options{Version: version})
+		if version == "8.4" {
+			// VM.Monitor is all of the agent.
+			testDeclarations(t, l, met)
+			return
+		}
+		testDeclarations(t, l, unmet, "VM.GuestAgent.Unrestricted on /vms/{vmid}")
+	})
 }
 
 // testDeclarations is given what the least token's right to run a command in a

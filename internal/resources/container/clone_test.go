@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
@@ -31,44 +32,41 @@ func cloned(extra object) object {
 // configured. The source stays as it was.
 func TestClone(t *testing.T) {
 	t.Parallel()
-	for _, version := range []string{"9.2", "8.4"} {
-		t.Run(version, func(t *testing.T) {
-			t.Parallel()
-			lab := place(t, version)
-			original(t, lab, 9100, nil)
-			source, held := of(t, lab, 9100), lab.Contents(9100)
-			guest := lab.Manage(t, "proxmox_container")
-			config := cloned(object{
-				"cpu": object{"cores": 2}, "network": object{"net0": object{"vlan": 7}}, "root_volume": object{"storage": "shared-nfs", "size_gib": 2},
-				"mount_points": object{"mp0": object{"path": "/data", "storage": "local-lvm"}, "mp1": data(object{"path": "/more"})},
-			})
-			apply(t, guest, config)
-			real := of(t, lab, 20000)
-			for key, part := range map[string]string{
-				"hostname": "db", "memory": "256", "cores": "2", "net0": "bridge=vmbr1", "rootfs": "shared-nfs:", "mp0": "local-lvm:", "mp1": "mp=/more", "description": "as it was\n\nterraform-proxmox-uid=",
-			} {
-				if !strings.Contains(real[key], part) {
-					t.Errorf("%s is %q, without %q", key, real[key], part)
-				}
-			}
-			if !strings.Contains(real["net0"], "tag=7") || !strings.Contains(real["rootfs"], "size=2G") || strings.Contains(real["description"], "creating") {
-				t.Errorf("it is %v", real)
-			}
-			if after := lab.Contents(20000); after["rootfs"] != held["rootfs"] || after["mp0"] != held["mp0"] {
-				t.Errorf("it holds %v, its source %v", after, held)
-			}
-			wantEmpty(t, lab, guest, config)
-			if now := of(t, lab, 9100); !maps.Equal(now, source) {
-				t.Errorf("the source was %v and is %v", source, now)
-			}
-			if plan, diagnostics := guest.Plan(t, cloned(object{"clone_from": 9101})); plan == nil || len(plan.Replace) != 1 {
-				t.Errorf("another source makes no other container: %s", diagnostics)
-			}
-			if plan, diagnostics := guest.Plan(t, placed(object{"node": "pve1"})); plan == nil || len(plan.Replace) != 1 {
-				t.Errorf("a template makes no other container: %s", diagnostics)
-			}
+	labtest.EachVersion(t, func(t *testing.T, version string) {
+		lab := place(t, version)
+		original(t, lab, 9100, nil)
+		source, held := of(t, lab, 9100), lab.Contents(9100)
+		guest := lab.Manage(t, "proxmox_container")
+		config := cloned(object{
+			"cpu": object{"cores": 2}, "network": object{"net0": object{"vlan": 7}}, "root_volume": object{"storage": "shared-nfs", "size_gib": 2},
+			"mount_points": object{"mp0": object{"path": "/data", "storage": "local-lvm"}, "mp1": data(object{"path": "/more"})},
 		})
-	}
+		apply(t, guest, config)
+		real := of(t, lab, 20000)
+		for key, part := range map[string]string{
+			"hostname": "db", "memory": "256", "cores": "2", "net0": "bridge=vmbr1", "rootfs": "shared-nfs:", "mp0": "local-lvm:", "mp1": "mp=/more", "description": "as it was\n\nterraform-proxmox-uid=",
+		} {
+			if !strings.Contains(real[key], part) {
+				t.Errorf("%s is %q, without %q", key, real[key], part)
+			}
+		}
+		if !strings.Contains(real["net0"], "tag=7") || !strings.Contains(real["rootfs"], "size=2G") || strings.Contains(real["description"], "creating") {
+			t.Errorf("it is %v", real)
+		}
+		if after := lab.Contents(20000); after["rootfs"] != held["rootfs"] || after["mp0"] != held["mp0"] {
+			t.Errorf("it holds %v, its source %v", after, held)
+		}
+		wantEmpty(t, lab, guest, config)
+		if now := of(t, lab, 9100); !maps.Equal(now, source) {
+			t.Errorf("the source was %v and is %v", source, now)
+		}
+		if plan, diagnostics := guest.Plan(t, cloned(object{"clone_from": 9101})); plan == nil || len(plan.Replace) != 1 {
+			t.Errorf("another source makes no other container: %s", diagnostics)
+		}
+		if plan, diagnostics := guest.Plan(t, placed(object{"node": "pve1"})); plan == nil || len(plan.Replace) != 1 {
+			t.Errorf("a template makes no other container: %s", diagnostics)
+		}
+	})
 }
 
 // TestReinstallOfAClone: nothing is destroyed that could not be unpacked again.

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/provider"
 	"terraform-provider-proxmox/pvelab"
@@ -43,33 +44,30 @@ func placed(extra protocol.Object) protocol.Object {
 // one that was moved to another allowed node stays there.
 func TestMove(t *testing.T) {
 	t.Parallel()
-	for _, version := range []string{"9.2", "8.4"} {
-		t.Run(version, func(t *testing.T) {
-			t.Parallel()
-			lab := place(t, version)
-			guest := lab.Manage(t, "proxmox_container")
-			apply(t, guest, placed(protocol.Object{"node": "pve1"}))
-			uid, content := guest.State["uid"], lab.Contents(20000)["rootfs"]
-			plan, diagnostics := guest.Plan(t, placed(protocol.Object{"node": "pve2"}))
-			if plan == nil || !strings.Contains(diagnostics.String(), "is migrated from pve1 to pve2") || !strings.Contains(diagnostics.String(), "it is shut down, moved, and started there") {
-				t.Fatalf("the plan does not tell of the move: %s", diagnostics)
-			}
-			if diagnostics := plan.Apply(t); len(diagnostics.Errors()) != 0 {
-				t.Fatal(diagnostics)
-			}
-			if guest.State["node"] != "pve2" || guest.State["uid"] != uid || lab.Contents(20000)["rootfs"] != content {
-				t.Errorf("it is %v", guest.State)
-			}
-			var status struct{ Status string }
-			if err := lab.Hand.Call(t.Context(), http.MethodGet, "/nodes/pve2/lxc/20000/status/current", nil, &status); err != nil || status.Status != "running" {
-				t.Errorf("it is %s: %v", status.Status, err)
-			}
-			empty, diagnostics := guest.Plan(t, placed(protocol.Object{"node": "pve1", "allowed_nodes": []any{"pve1", "pve2"}}))
-			if empty == nil || guest.State["node"] != "pve2" || strings.Contains(diagnostics.String(), "is migrated") {
-				t.Errorf("a container on an allowed node is planned to move: %s", diagnostics)
-			}
-		})
-	}
+	labtest.EachVersion(t, func(t *testing.T, version string) {
+		lab := place(t, version)
+		guest := lab.Manage(t, "proxmox_container")
+		apply(t, guest, placed(protocol.Object{"node": "pve1"}))
+		uid, content := guest.State["uid"], lab.Contents(20000)["rootfs"]
+		plan, diagnostics := guest.Plan(t, placed(protocol.Object{"node": "pve2"}))
+		if plan == nil || !strings.Contains(diagnostics.String(), "is migrated from pve1 to pve2") || !strings.Contains(diagnostics.String(), "it is shut down, moved, and started there") {
+			t.Fatalf("the plan does not tell of the move: %s", diagnostics)
+		}
+		if diagnostics := plan.Apply(t); len(diagnostics.Errors()) != 0 {
+			t.Fatal(diagnostics)
+		}
+		if guest.State["node"] != "pve2" || guest.State["uid"] != uid || lab.Contents(20000)["rootfs"] != content {
+			t.Errorf("it is %v", guest.State)
+		}
+		var status struct{ Status string }
+		if err := lab.Hand.Call(t.Context(), http.MethodGet, "/nodes/pve2/lxc/20000/status/current", nil, &status); err != nil || status.Status != "running" {
+			t.Errorf("it is %s: %v", status.Status, err)
+		}
+		empty, diagnostics := guest.Plan(t, placed(protocol.Object{"node": "pve1", "allowed_nodes": []any{"pve1", "pve2"}}))
+		if empty == nil || guest.State["node"] != "pve2" || strings.Contains(diagnostics.String(), "is migrated") {
+			t.Errorf("a container on an allowed node is planned to move: %s", diagnostics)
+		}
+	})
 }
 
 // TestAdopt: a container without a marker is imported, changed in nothing but its

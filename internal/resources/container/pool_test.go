@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
@@ -12,7 +13,7 @@ import (
 // in the pool that is configured.
 func TestPoolMoves(t *testing.T) {
 	t.Parallel()
-	protocol.EachVersion(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		lab := place(t, version)
 		guest := lab.Manage(t, "proxmox_container")
 		for _, pool := range []string{"one", "two", "three"} {

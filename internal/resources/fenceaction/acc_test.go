@@ -17,7 +17,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/byhand"
-	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -143,7 +143,7 @@ func TestAccFence_ha(t *testing.T) {
 	t.Parallel()
 	acctest.NeedLab(t, "HA would arm the watchdog of a node that others use")
 
-	protocol.EachVersion(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		target := newSite(t, acctest.New(t, pvelab.Options{Version: version, Speed: 200}))
 		request := func(method, path, state string) func() {
 			params := byhand.Params{"state": state}
@@ -201,7 +201,7 @@ func TestAccFence_node(t *testing.T) {
 	t.Parallel()
 	acctest.NeedLab(t, "a node is shut down")
 
-	protocol.EachVersion(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		target := newSite(t, acctest.New(t, pvelab.Options{Version: version, Speed: 200}))
 		target.run(t, 102, byhand.Params{"onboot": 1})
 		resource.Test(t, resource.TestCase{

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/provider"
 	"terraform-provider-proxmox/pvelab"
@@ -102,7 +103,7 @@ func stopOf(more protocol.Object) protocol.Object {
 func TestFenceLapseIsTold(t *testing.T) {
 	t.Parallel()
 
-	protocol.EachVersion(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		b := newBench(t, version)
 		fence := b.Manage(t, "proxmox_fence_action")
 		ok(t, fence.Apply(t, stopOf(nil)))
@@ -206,7 +207,7 @@ func TestFenceFailsHalfway(t *testing.T) {
 func TestFenceHalfwayIsBroughtBack(t *testing.T) {
 	t.Parallel()
 
-	protocol.EachVersion(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		b, fence := outlasted(t, version, stopOf(nil), func(b *bench, _ *protocol.Resource) {
 			protocol.Must(t, b.Hand.Call(t.Context(), http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": "vm:101", "state": "started"}, nil))
 			b.Faults().HangHA(true)

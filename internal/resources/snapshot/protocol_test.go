@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/provider"
 	"terraform-provider-proxmox/pvelab"
@@ -58,7 +59,7 @@ func apply(t *testing.T, lab *protocol.Lab, r *protocol.Resource, config protoco
 // TestLife makes, describes, imports and deletes snapshots of both kinds of guests.
 func TestLife(t *testing.T) {
 	t.Parallel()
-	protocol.EachVersion(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		lab := newLab(t, version)
 		for _, vmid := range []int{20000, 20001} {
 			snapshot := lab.Manage(t, kind)

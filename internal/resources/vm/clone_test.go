@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 )
 
 // template makes a template on pve1 by hand.
@@ -20,12 +21,9 @@ func (d *device) template(t *testing.T, vmid int, settings byhand.Params) {
 // may be on any node that sees their storage. Once its disk has moved it is a full one.
 func TestLinkedClone(t *testing.T) {
 	t.Parallel()
-	for _, version := range []string{"9.2", "8.4"} {
-		t.Run(version, func(t *testing.T) {
-			t.Parallel()
-			testLinkedClone(t, newDevice(t, version))
-		})
-	}
+	labtest.EachVersion(t, func(t *testing.T, version string) {
+		testLinkedClone(t, newDevice(t, version))
+	})
 }
 
 func testLinkedClone(t *testing.T, d *device) {

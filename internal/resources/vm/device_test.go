@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/provider"
 	"terraform-provider-proxmox/pvelab"
@@ -189,36 +190,33 @@ var hardwareKeys = map[string]string{
 // TestHardware sets everything, and takes it away again.
 func TestHardware(t *testing.T) {
 	t.Parallel()
-	for _, version := range []string{"9.2", "8.4"} {
-		t.Run(version, func(t *testing.T) {
-			t.Parallel()
-			d := newDevice(t, version)
-			d.apply(t, config(hardware))
-			d.has(t, hardwareKeys)
-			uuid := d.State.At(t, "smbios")["uuid"]
-			d.refused(t, config(block{"network": hardware["network"], "protection": true}), "The VM is protected")
+	labtest.EachVersion(t, func(t *testing.T, version string) {
+		d := newDevice(t, version)
+		d.apply(t, config(hardware))
+		d.has(t, hardwareKeys)
+		uuid := d.State.At(t, "smbios")["uuid"]
+		d.refused(t, config(block{"network": hardware["network"], "protection": true}), "The VM is protected")
 
-			d.apply(t, config(block{"network": block{"net0": block{}}}))
-			d.has(t, map[string]string{
-				"ostype": "", "bios": "", "scsihw": "", "boot": "", "hotplug": "", "tablet": "", "cpulimit": "", "cpuunits": "", "numa": "", "numa0": "",
-				"cores": "", "cpu": "kvm64", "memory": "", "balloon": "", "agent": "enabled=0", "startup": "", "machine": "", "efidisk0": "", "tpmstate0": "",
-				"vga": "", "audio0": "", "rng0": "", "watchdog": "", "serial1": "", "serial0": "socket", "usb0": "", "hostpci0": "", "virtiofs0": "",
-				"ciuser": "", "citype": "", "cicustom": "", "scsi1": "", "protection": "", "net0": "virtio=BC:24:11:00:00:99,bridge=vmbr1",
-			})
-			if got := d.real(t)["smbios1"]; got != fmt.Sprint("uuid=", uuid) {
-				t.Errorf("smbios1 is %q, the uuid was %v", got, uuid)
-			}
-			unused := map[string]bool{}
-			for key, value := range d.real(t) {
-				if strings.HasPrefix(key, "unused") {
-					unused[value] = true
-				}
-			}
-			if len(unused) != 2 || !unused["local-lvm:vm-20000-disk-0"] {
-				t.Errorf("unused are %v: the EFI variables and the TPM's state are kept, the disk is destroyed", unused)
-			}
+		d.apply(t, config(block{"network": block{"net0": block{}}}))
+		d.has(t, map[string]string{
+			"ostype": "", "bios": "", "scsihw": "", "boot": "", "hotplug": "", "tablet": "", "cpulimit": "", "cpuunits": "", "numa": "", "numa0": "",
+			"cores": "", "cpu": "kvm64", "memory": "", "balloon": "", "agent": "enabled=0", "startup": "", "machine": "", "efidisk0": "", "tpmstate0": "",
+			"vga": "", "audio0": "", "rng0": "", "watchdog": "", "serial1": "", "serial0": "socket", "usb0": "", "hostpci0": "", "virtiofs0": "",
+			"ciuser": "", "citype": "", "cicustom": "", "scsi1": "", "protection": "", "net0": "virtio=BC:24:11:00:00:99,bridge=vmbr1",
 		})
-	}
+		if got := d.real(t)["smbios1"]; got != fmt.Sprint("uuid=", uuid) {
+			t.Errorf("smbios1 is %q, the uuid was %v", got, uuid)
+		}
+		unused := map[string]bool{}
+		for key, value := range d.real(t) {
+			if strings.HasPrefix(key, "unused") {
+				unused[value] = true
+			}
+		}
+		if len(unused) != 2 || !unused["local-lvm:vm-20000-disk-0"] {
+			t.Errorf("unused are %v: the EFI variables and the TPM's state are kept, the disk is destroyed", unused)
+		}
+	})
 }
 
 // TestSince: PVE 9 knows it, PVE 8 does not.

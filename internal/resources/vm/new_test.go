@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 )
 
 const image = "local:import/debian-13-genericcloud-amd64.qcow2" // Its disk has 3 GiB.
@@ -21,33 +22,30 @@ func fresh(attributes block) block {
 // boots from it.
 func TestNewFromImage(t *testing.T) {
 	t.Parallel()
-	for _, version := range []string{"9.2", "8.4"} {
-		t.Run(version, func(t *testing.T) {
-			t.Parallel()
-			d := newDevice(t, version)
-			disks := func(size any) block {
-				return fresh(block{
-					"disks":      block{"scsi0": block{"import_from": image, "storage": "shared-nfs", "format": "qcow2", "size_gib": size, "discard": true}},
-					"network":    block{"net0": block{"bridge": "vmbr0"}},
-					"cloud_init": block{"user": "ops", "upgrade": false, "password_wo": "secret", "password_wo_version": 1},
-					"tags":       []any{"b", "a"}, "description": "words",
-				})
-			}
-			d.apply(t, disks(nil))
-			d.has(t, map[string]string{
-				"scsi0": "shared-nfs:20000/vm-20000-disk-0.qcow2,discard=on,size=3G", "scsihw": "virtio-scsi-single", "boot": "order=scsi0;ide2;net0",
-				"ide2": "shared-nfs:20000/vm-20000-cloudinit.qcow2,media=cdrom", "tags": "a;b", "ciuser": "ops", "ciupgrade": "0", "ostype": "",
+	labtest.EachVersion(t, func(t *testing.T, version string) {
+		d := newDevice(t, version)
+		disks := func(size any) block {
+			return fresh(block{
+				"disks":      block{"scsi0": block{"import_from": image, "storage": "shared-nfs", "format": "qcow2", "size_gib": size, "discard": true}},
+				"network":    block{"net0": block{"bridge": "vmbr0"}},
+				"cloud_init": block{"user": "ops", "upgrade": false, "password_wo": "secret", "password_wo_version": 1},
+				"tags":       []any{"b", "a"}, "description": "words",
 			})
-			d.apply(t, disks(4.0))
-			if disk := d.real(t)["scsi0"]; !strings.HasSuffix(disk, "size=4G") {
-				t.Errorf("scsi0 is %s", disk)
-			}
-			d.refused(t, disks(3.0), "scsi0 is larger than configured")
-			if vm := d.State["disks"].(block)["scsi0"].(block); vm["import_from"] != image || d.State["template"] != nil || d.State["scsi_controller"] != nil {
-				t.Errorf("the state has template %v, controller %v, %v", d.State["template"], d.State["scsi_controller"], vm)
-			}
+		}
+		d.apply(t, disks(nil))
+		d.has(t, map[string]string{
+			"scsi0": "shared-nfs:20000/vm-20000-disk-0.qcow2,discard=on,size=3G", "scsihw": "virtio-scsi-single", "boot": "order=scsi0;ide2;net0",
+			"ide2": "shared-nfs:20000/vm-20000-cloudinit.qcow2,media=cdrom", "tags": "a;b", "ciuser": "ops", "ciupgrade": "0", "ostype": "",
 		})
-	}
+		d.apply(t, disks(4.0))
+		if disk := d.real(t)["scsi0"]; !strings.HasSuffix(disk, "size=4G") {
+			t.Errorf("scsi0 is %s", disk)
+		}
+		d.refused(t, disks(3.0), "scsi0 is larger than configured")
+		if vm := d.State["disks"].(block)["scsi0"].(block); vm["import_from"] != image || d.State["template"] != nil || d.State["scsi_controller"] != nil {
+			t.Errorf("the state has template %v, controller %v, %v", d.State["template"], d.State["scsi_controller"], vm)
+		}
+	})
 }
 
 // TestNewWindows: a machine that is installed from a medium, with all that Windows wants.

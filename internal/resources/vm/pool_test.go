@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -14,7 +15,7 @@ import (
 // moved it; without one it stays where it is.
 func TestPoolMoves(t *testing.T) {
 	t.Parallel()
-	protocol.EachVersion(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		d := newDevice(t, version)
 		pools := func(params byhand.Params) {
 			t.Helper()

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
-	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 )
 
 const clusterOptions = "/cluster/options"
@@ -15,7 +15,7 @@ const clusterOptions = "/cluster/options"
 // difference.
 func TestTagsOfAnyCase(t *testing.T) {
 	t.Parallel()
-	protocol.EachVersion(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		d := newDevice(t, version)
 		tagged := func(tags ...any) block { return config(block{"tags": tags}) }
 		wantTags := func(state []any, real string) {

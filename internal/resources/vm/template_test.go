@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/provider"
 	"terraform-provider-proxmox/pvelab"
@@ -23,7 +24,7 @@ func newTemplate(t *testing.T, version string) *device {
 // disks, and is what VMs are cloned from.
 func TestTemplateFromImage(t *testing.T) {
 	t.Parallel()
-	protocol.EachVersion(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		d := newTemplate(t, version)
 		template := block{
 			"name": "debian", "disks": block{"scsi0": block{"import_from": image, "discard": true}}, "network": block{"net0": block{"bridge": "vmbr0"}},
@@ -85,7 +86,7 @@ func TestTemplateIsMadeAnew(t *testing.T) {
 // afterwards.
 func TestTemplateDisks(t *testing.T) {
 	t.Parallel()
-	protocol.EachVersion(t, func(t *testing.T, version string) {
+	labtest.EachVersion(t, func(t *testing.T, version string) {
 		d := newTemplate(t, version)
 		of := func(disk block) block {
 			disk["import_from"] = image
