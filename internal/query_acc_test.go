@@ -144,7 +144,7 @@ func TestAccQuery(t *testing.T) {
 	})
 
 	acctest.MustRun(t, finder, "query", "-generate-config-out=found.tf")
-	wantIn(t, acctest.MustRun(t, finder, "apply", "-auto-approve"), "6 imported, 0 added, 0 changed, 0 destroyed")
+	acctest.Says(t, acctest.MustRun(t, finder, "apply", "-auto-approve"), "6 imported, 0 added, 0 changed, 0 destroyed")
 	retag(t, target, finder, web)
 	acctest.MustRun(t, finder, "destroy", "-auto-approve")
 }
@@ -230,21 +230,12 @@ func retag(t *testing.T, target *acctest.Target, workspace *cli.Workspace, ident
 		t.Fatalf("the generated configuration has no tags:\n%s", generated)
 	}
 	acctest.Must(t, os.WriteFile(file, []byte(changed), 0o600))
-	wantIn(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "0 added, 1 changed, 0 destroyed")
+	acctest.Says(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "0 added, 1 changed, 0 destroyed")
 	after, err := target.Hand.Config(t.Context(), vmid)
 	acctest.Must(t, err)
 	before["tags"], before["digest"] = "front;web", after["digest"]
 	if !maps.Equal(after, before) {
 		t.Errorf("the configuration is %v\nwant %v", after, before)
-	}
-}
-
-func wantIn(t *testing.T, output string, parts ...string) {
-	t.Helper()
-	for _, part := range parts {
-		if !strings.Contains(acctest.Unwrap(output), part) {
-			t.Errorf("the output does not say %q:\n%s", part, output)
-		}
 	}
 }
 
@@ -331,14 +322,14 @@ func TestAccActions(t *testing.T) {
 		}
 	}
 
-	wantIn(t, acctest.MustRun(t, workspace, "apply", "-auto-approve", "-var=cores=2"),
+	acctest.Says(t, acctest.MustRun(t, workspace, "apply", "-auto-approve", "-var=cores=2"),
 		fmt.Sprintf("reboot VM %d on %s", vmid, target.Node), fmt.Sprintf("VM %d is running", vmid), "1 changed, 0 destroyed. Actions: 1 invoked")
 	invoke := func(command, action string) (string, error) {
 		return workspace.Run(t.Context(), command, "-var=cores=2", "-invoke=action."+action)
 	}
 	plan, err := invoke("plan", "proxmox_fence.app")
 	acctest.Must(t, err)
-	wantIn(t, plan, "1 to invoke")
+	acctest.Says(t, plan, "1 to invoke")
 	wantStatus("running")
 
 	workspace.Setenv("TF_CLI_ARGS_apply", "-auto-approve")
@@ -349,7 +340,7 @@ func TestAccActions(t *testing.T) {
 		if err == nil {
 			t.Errorf("%s is done:\n%s", action, output)
 		}
-		wantIn(t, output, refusal)
+		acctest.Says(t, output, refusal)
 	}
 	wantStatus("running")
 
@@ -358,7 +349,7 @@ func TestAccActions(t *testing.T) {
 	} {
 		output, err := invoke("apply", action)
 		acctest.Must(t, err)
-		wantIn(t, output, progress, "Actions: 1 invoked")
+		acctest.Says(t, output, progress, "Actions: 1 invoked")
 	}
 	wantStatus("stopped")
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")

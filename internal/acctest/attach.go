@@ -24,12 +24,12 @@ import (
 func attach(t *testing.T) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "attach-") // A socket's path has to be short.
-	must(t, err)
-	t.Cleanup(func() { must(t, os.RemoveAll(dir)) })
+	Must(t, err)
+	t.Cleanup(func() { Must(t, os.RemoveAll(dir)) })
 	socket := filepath.Join(dir, "provider")
 	listener, err := new(net.ListenConfig).Listen(t.Context(), "unix", socket)
-	must(t, err)
-	t.Cleanup(func() { must(t, listener.Close()) })
+	Must(t, err)
+	t.Cleanup(func() { Must(t, listener.Close()) })
 
 	go func() {
 		for {
@@ -46,7 +46,7 @@ func attach(t *testing.T) string {
 		"Protocol": "grpc", "ProtocolVersion": 6, "Pid": os.Getpid(), "Test": true,
 		"Addr": map[string]string{"Network": "unix", "String": socket},
 	}})
-	must(t, err)
+	Must(t, err)
 
 	return string(told)
 }

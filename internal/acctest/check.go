@@ -107,7 +107,7 @@ func (target *Target) CheckGone(name string) resource.TestCheckFunc {
 func (target *Target) Named(t *testing.T, name string) []byhand.Guest {
 	t.Helper()
 	found, err := target.named(name)
-	must(t, err)
+	Must(t, err)
 
 	return found
 }
@@ -142,19 +142,21 @@ func (target *Target) One(t *testing.T, name string) byhand.Guest {
 // ConfigureByHand changes the only guest of this name.
 func (target *Target) ConfigureByHand(t *testing.T, name string, changes byhand.Params) {
 	t.Helper()
-	must(t, target.Hand.Configure(context.Background(), target.One(t, name).VMID, changes))
+	Must(t, target.Hand.Configure(context.Background(), target.One(t, name).VMID, changes))
 }
 
 // PowerByHand starts or stops the only guest of this name.
 func (target *Target) PowerByHand(t *testing.T, name, command string) {
 	t.Helper()
-	must(t, target.Hand.Power(context.Background(), target.One(t, name).VMID, command))
+	Must(t, target.Hand.Power(context.Background(), target.One(t, name).VMID, command))
 }
 
 // Must fails the test on an error.
 func Must(t *testing.T, err error) {
 	t.Helper()
-	must(t, err)
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 // NeedActions skips the test where the CLI knows neither actions nor `query`.
@@ -169,7 +171,7 @@ func NeedActions(t *testing.T, workspace *cli.Workspace) {
 func MustRun(t *testing.T, workspace *cli.Workspace, args ...string) string {
 	t.Helper()
 	output, err := workspace.Run(context.Background(), args...)
-	must(t, err)
+	Must(t, err)
 
 	return output
 }
@@ -178,7 +180,7 @@ func MustRun(t *testing.T, workspace *cli.Workspace, args ...string) string {
 func Resource(t *testing.T, workspace *cli.Workspace, address string) cli.Resource {
 	t.Helper()
 	state, err := workspace.State()
-	must(t, err)
+	Must(t, err)
 	found, ok := state.Resource(address)
 	if !ok {
 		t.Fatalf("%s is not in the state", address)
@@ -193,4 +195,22 @@ func Unwrap(output string) string {
 	output = strings.NewReplacer("│", " ", "╷", " ", "╵", " ").Replace(output)
 
 	return strings.Join(strings.Fields(output), " ")
+}
+
+// Says fails the test for each of the words that the CLI's output lacks.
+func Says(t *testing.T, output string, words ...string) {
+	t.Helper()
+	for _, each := range words {
+		if !strings.Contains(Unwrap(output), each) {
+			t.Errorf("the output does not say %q:\n%s", each, output)
+		}
+	}
+}
+
+// EmptyPlan fails the test where a plan would change something.
+func EmptyPlan(t *testing.T, workspace *cli.Workspace) {
+	t.Helper()
+	if changes, output, err := workspace.Plan(context.Background()); err != nil || changes {
+		t.Errorf("the plan is not empty: %v\n%s", err, output)
+	}
 }

@@ -30,7 +30,7 @@ func (target *Target) Facts(t *testing.T) Facts {
 	t.Helper()
 
 	config, err := target.Hand.Config(context.Background(), target.Template)
-	must(t, err)
+	Must(t, err)
 	var facts Facts
 	for _, device := range strings.Split(strings.TrimPrefix(config["boot"], "order="), ";") {
 		if isDisk.MatchString(device) && !strings.Contains(config[device], "media=cdrom") {
@@ -63,7 +63,7 @@ func sizeGiB(t *testing.T, drive string) int {
 		t.Fatalf("no size in %q", drive)
 	}
 	number, err := strconv.Atoi(match[1])
-	must(t, err)
+	Must(t, err)
 	kib := map[string]int{"K": 1, "M": 1 << 10, "G": 1 << 20, "T": 1 << 30}[match[2]] * number
 
 	return (kib + 1<<20 - 1) >> 20
@@ -76,7 +76,7 @@ func (target *Target) bridges(t *testing.T) []string {
 		Name string `json:"iface"`
 	}
 	path := "/nodes/" + target.Node + "/network"
-	must(t, target.Hand.Call(context.Background(), http.MethodGet, path, byhand.Params{"type": "bridge"}, &interfaces))
+	Must(t, target.Hand.Call(context.Background(), http.MethodGet, path, byhand.Params{"type": "bridge"}, &interfaces))
 	var names []string
 	for _, each := range interfaces {
 		names = append(names, each.Name)

@@ -35,7 +35,7 @@ func (target *Target) Serve(t *testing.T, files map[string]string) string {
 	defer server.Unlock()
 	if server.files == nil {
 		_, port, err := net.SplitHostPort(address)
-		must(t, err)
+		Must(t, err)
 		// It ends with the process.
 		of := httptest.Server{Listener: listen(t, port), Config: &http.Server{Handler: http.HandlerFunc(answer)}} //nolint:gosec // A test's own.
 		of.Start()
@@ -58,7 +58,7 @@ func listen(t *testing.T, port string) net.Listener {
 	for begun := time.Now(); ; time.Sleep(time.Second) {
 		listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", ":"+port)
 		if !errors.Is(err, syscall.EADDRINUSE) || time.Since(begun) > 30*time.Minute {
-			must(t, err)
+			Must(t, err)
 			return listener
 		}
 	}

@@ -53,7 +53,7 @@ func (target *Target) Nodes(t *testing.T) []string {
 	var nodes []struct {
 		Node string `json:"node"`
 	}
-	must(t, target.Hand.Call(context.Background(), http.MethodGet, "/nodes", nil, &nodes))
+	Must(t, target.Hand.Call(context.Background(), http.MethodGet, "/nodes", nil, &nodes))
 	names := []string{target.Node}
 	for _, each := range nodes {
 		if each.Node != target.Node {

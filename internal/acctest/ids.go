@@ -44,13 +44,13 @@ func (target *Target) takeIDs(t *testing.T, text string) {
 			continue
 		}
 		lock, err := lockPart(first)
-		must(t, err)
+		Must(t, err)
 		if lock == nil {
 			continue
 		}
 		target.First, target.Last = first, first+idsPerTest-1
 		if target.holdsGuests(t) {
-			must(t, lock.Close())
+			Must(t, lock.Close())
 			continue
 		}
 		parts.taken[first] = lock
@@ -65,7 +65,7 @@ func (target *Target) takeIDs(t *testing.T, text string) {
 func (target *Target) holdsGuests(t *testing.T) bool {
 	t.Helper()
 	guests, err := target.Hand.Guests(context.Background())
-	must(t, err)
+	Must(t, err)
 
 	return slices.ContainsFunc(guests, func(guest byhand.Guest) bool { return target.Mine(guest.VMID) })
 }

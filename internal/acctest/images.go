@@ -33,7 +33,7 @@ func (target *Target) LocalStorage(t *testing.T, iso bool) string {
 		Storage, Content string
 		Shared           int
 	}
-	must(t, target.Hand.List(t.Context(), "/nodes/"+target.Node+"/storage", byhand.Params{"enabled": 1}, &storages))
+	Must(t, target.Hand.List(t.Context(), "/nodes/"+target.Node+"/storage", byhand.Params{"enabled": 1}, &storages))
 	var found []string
 	for _, each := range storages {
 		if each.Shared == 0 && strings.Contains(each.Content, "iso") == iso {
@@ -59,7 +59,7 @@ func (target *Target) ImagesOn(t *testing.T, node, storage string) []byhand.Imag
 	t.Helper()
 	volume := target.Here(storage + ":")
 	images, err := target.Hand.Images(context.Background(), node, strings.TrimSuffix(volume, ":"))
-	must(t, err)
+	Must(t, err)
 	slices.SortFunc(images, func(a, b byhand.Image) int {
 		if a.VolID < b.VolID {
 			return -1

@@ -37,7 +37,7 @@ func (target *Target) Workspace(t *testing.T) *cli.Workspace {
 		// Between the CLI and a provider that it starts; a quarter of what such a run costs.
 		Env: []string{"TF_DISABLE_PLUGIN_TLS=1"},
 	})
-	must(t, err)
+	Must(t, err)
 
 	return workspace
 }
@@ -82,7 +82,7 @@ func providerBinary(t *testing.T) string {
 			build.err = &cli.ExitError{Command: "go build", Output: string(output)}
 		}
 	})
-	must(t, build.err)
+	Must(t, build.err)
 
 	return build.path
 }

@@ -30,12 +30,12 @@ func (target *Target) StopAt(t *testing.T, workspace *cli.Workspace, at proxy.Fa
 	defer fault.Mend()
 
 	process, err := workspace.Start(context.Background(), args...)
-	must(t, err)
+	Must(t, err)
 	running <- process
 	output, err = process.Wait()
 	close(ended)
 	if fault.Hits() == 0 {
-		must(t, err)
+		Must(t, err)
 		return output, false
 	}
 
@@ -58,7 +58,7 @@ func (target *Target) idle(t *testing.T, late bool) bool {
 	t.Helper()
 	ctx := context.Background()
 	guests, err := target.Hand.LiveGuests(ctx)
-	must(t, err)
+	Must(t, err)
 	stubs := false
 	for _, guest := range guests {
 		if !target.Mine(guest.VMID) || guest.Lock == "" {
@@ -74,7 +74,7 @@ func (target *Target) idle(t *testing.T, late bool) bool {
 			ID   string `json:"id"`
 			Type string `json:"type"`
 		}
-		must(t, target.Hand.Call(ctx, http.MethodGet, "/nodes/"+node+"/tasks", byhand.Params{"source": "active"}, &tasks))
+		Must(t, target.Hand.Call(ctx, http.MethodGet, "/nodes/"+node+"/tasks", byhand.Params{"source": "active"}, &tasks))
 		for _, task := range tasks {
 			if stubs && strings.HasSuffix(task.Type, "clone") { // It has the template's id.
 				return false

@@ -132,7 +132,7 @@ func realNode(t *testing.T) *Target {
 	var ca []byte
 	if file := os.Getenv("PROXMOX_CA_FILE"); file != "" {
 		ca, err = os.ReadFile(file) //nolint:gosec // The user's own.
-		must(t, err)
+		Must(t, err)
 	}
 	reached(t, target, ca)
 	target.here = namesOf(t, target)
@@ -148,13 +148,13 @@ func reached(t *testing.T, target *Target, ca []byte) *Target {
 
 	var err error
 	target.Hand, err = byhand.New(target.Endpoint, target.TokenID, target.TokenSecret, ca)
-	must(t, err)
+	Must(t, err)
 	target.Proxy, err = proxy.Start(target.Endpoint, ca)
-	must(t, err)
-	t.Cleanup(func() { must(t, target.Proxy.Close()) })
+	Must(t, err)
+	t.Cleanup(func() { Must(t, target.Proxy.Close()) })
 	target.Direct, target.Endpoint = target.Endpoint, target.Proxy.URL()
 	target.CAFile = filepath.Join(t.TempDir(), "ca.pem")
-	must(t, os.WriteFile(target.CAFile, append(target.Proxy.CAPEM(), ca...), 0o600)) //nolint:gosec // A folder of the test's own.
+	Must(t, os.WriteFile(target.CAFile, append(target.Proxy.CAPEM(), ca...), 0o600)) //nolint:gosec // A folder of the test's own.
 
 	return target
 }
@@ -240,9 +240,11 @@ func required(t *testing.T, name string) string {
 	return value
 }
 
-func must(t *testing.T, err error) {
+// Long skips a test in a short round, and otherwise runs it in parallel with others.
+func Long(t *testing.T, reason string) {
 	t.Helper()
-	if err != nil {
-		t.Fatal(err)
+	if testing.Short() {
+		t.Skip(reason)
 	}
+	t.Parallel()
 }

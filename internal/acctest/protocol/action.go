@@ -26,7 +26,7 @@ func (s *Server) InterruptAction(t testing.TB, name string, block Object, at fun
 		return nil, diagnostics
 	}
 	stream, err := server.InvokeAction(ctx, &tfprotov6.InvokeActionRequest{ActionType: name, Config: config})
-	must(t, err)
+	Must(t, err)
 	for event := range stream.Events {
 		switch e := event.Type.(type) {
 		case tfprotov6.ProgressInvokeActionEventType:
@@ -59,11 +59,11 @@ func (s *Server) planAction(t testing.TB, name string, block Object) (tfprotov6.
 	}
 	config := encode(t, schema.Schema.ValueType(), block)
 	validated, err := server.ValidateActionConfig(t.Context(), &tfprotov6.ValidateActionConfigRequest{ActionType: name, Config: config})
-	must(t, err)
+	Must(t, err)
 	if len(Diagnostics(validated.Diagnostics).Errors()) != 0 {
 		return server, config, validated.Diagnostics
 	}
 	planned, err := server.PlanAction(t.Context(), &tfprotov6.PlanActionRequest{ActionType: name, Config: config})
-	must(t, err)
+	Must(t, err)
 	return server, config, planned.Diagnostics
 }

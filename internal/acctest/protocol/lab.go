@@ -45,7 +45,7 @@ func NewLabOf(t testing.TB, options pvelab.Options, p provider.Provider, token s
 	lab := labtest.Start(t, options)
 	id, secret := lab.Token("full")
 	hand, err := byhand.New(lab.URL(), id, secret, lab.CAPEM())
-	must(t, err)
+	Must(t, err)
 
 	id, secret = lab.Token(token)
 	config := Object{"endpoint": lab.URL(), "ca_pem": string(lab.CAPEM()), "token_id": id, "token_secret": secret}
@@ -85,7 +85,7 @@ func (l *Lab) Restrict(t *testing.T, rights map[string]string) {
 
 	post := func(path string, params byhand.Params, out any) {
 		t.Helper()
-		must(t, l.Hand.Call(t.Context(), http.MethodPost, path, params, out))
+		Must(t, l.Hand.Call(t.Context(), http.MethodPost, path, params, out))
 	}
 	l.users++
 	name := "few" + strconv.Itoa(l.users)
@@ -93,7 +93,7 @@ func (l *Lab) Restrict(t *testing.T, rights map[string]string) {
 	for i, path := range slices.Sorted(maps.Keys(rights)) {
 		role := name + "-" + strconv.Itoa(i)
 		post("/access/roles", byhand.Params{"roleid": role, "privs": strings.Join(strings.Fields(rights[path]), ",")}, nil)
-		must(t, l.Hand.Call(t.Context(), http.MethodPut, "/access/acl", byhand.Params{"path": path, "roles": role, "users": name + "@pve"}, nil))
+		Must(t, l.Hand.Call(t.Context(), http.MethodPut, "/access/acl", byhand.Params{"path": path, "roles": role, "users": name + "@pve"}, nil))
 	}
 	var token struct {
 		Secret string `json:"value"`

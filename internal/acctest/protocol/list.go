@@ -32,12 +32,12 @@ func (s *Server) List(t testing.TB, name string, block Object, limit int64, incl
 	validated, err := server.ValidateListResourceConfig(t.Context(), &tfprotov6.ValidateListResourceConfigRequest{
 		TypeName: name, Config: config, IncludeResourceObject: encode(t, tftypes.Bool, includeResource), Limit: encode(t, tftypes.Number, limit),
 	})
-	must(t, err)
+	Must(t, err)
 	if len(Diagnostics(validated.Diagnostics).Errors()) != 0 {
 		return nil, validated.Diagnostics
 	}
 	stream, err := server.ListResource(t.Context(), &tfprotov6.ListResourceRequest{TypeName: name, Config: config, Limit: limit, IncludeResource: includeResource})
-	must(t, err)
+	Must(t, err)
 	for each := range stream.Results {
 		diagnostics = append(diagnostics, each.Diagnostics...)
 		if each.Identity != nil {
@@ -53,7 +53,7 @@ func (s *Server) listed(t testing.TB, name string, result tfprotov6.ListResource
 	listed := Listed{Name: result.DisplayName, Identity: s.identity(t, name, result.Identity)}
 	if result.Resource != nil {
 		value, err := result.Resource.Unmarshal(s.Schemas.ResourceSchemas[name].ValueType())
-		must(t, err)
+		Must(t, err)
 		listed.Resource = objectOf(t, value)
 	}
 	return listed
@@ -64,7 +64,7 @@ func (s *Server) identitySchema(t testing.TB, name string) *tfprotov6.ResourceId
 	t.Helper()
 
 	schemas, err := s.server.GetResourceIdentitySchemas(t.Context(), &tfprotov6.GetResourceIdentitySchemasRequest{})
-	must(t, err)
+	Must(t, err)
 	if errors := Diagnostics(schemas.Diagnostics).Errors(); len(errors) != 0 {
 		t.Fatalf("the provider's identities are not valid: %s", errors)
 	}
@@ -79,7 +79,7 @@ func (s *Server) identity(t testing.TB, name string, data *tfprotov6.ResourceIde
 		return nil
 	}
 	value, err := data.IdentityData.Unmarshal(s.identitySchema(t, name).ValueType())
-	must(t, err)
+	Must(t, err)
 	return objectOf(t, value)
 }
 
@@ -99,7 +99,7 @@ func (s *Server) Import(t testing.TB, name, id string, identity Object) (*Resour
 		request.Identity = &tfprotov6.ResourceIdentityData{IdentityData: encode(t, s.identitySchema(t, name).ValueType(), identity)}
 	}
 	imported, err := s.server.ImportResourceState(t.Context(), request)
-	must(t, err)
+	Must(t, err)
 	if len(Diagnostics(imported.Diagnostics).Errors()) != 0 {
 		return nil, imported.Diagnostics
 	}
@@ -129,7 +129,7 @@ func (r *Resource) Generated(t testing.TB) Object {
 	t.Helper()
 
 	generated, err := r.server.server.GenerateResourceConfig(t.Context(), &tfprotov6.GenerateResourceConfigRequest{TypeName: r.name, State: dynamic(t, r.state)})
-	must(t, err)
+	Must(t, err)
 	if len(generated.Diagnostics) != 0 {
 		t.Fatal(Diagnostics(generated.Diagnostics))
 	}

@@ -31,7 +31,7 @@ func New(t testing.TB, p provider.Provider) *Server {
 
 	server := packed.Serve(t.Context(), p)
 	schemas, err := server.GetProviderSchema(t.Context(), &tfprotov6.GetProviderSchemaRequest{})
-	must(t, err)
+	Must(t, err)
 	if errors := Diagnostics(schemas.Diagnostics).Errors(); len(errors) != 0 {
 		t.Fatalf("the provider's schemas are not valid: %s", errors)
 	}
@@ -48,12 +48,12 @@ func (s *Server) Configure(t testing.TB, block Object) Diagnostics {
 	}
 	config := encode(t, s.Schemas.Provider.ValueType(), block)
 	validated, err := s.server.ValidateProviderConfig(t.Context(), &tfprotov6.ValidateProviderConfigRequest{Config: config})
-	must(t, err)
+	Must(t, err)
 	if len(validated.Diagnostics) != 0 {
 		return validated.Diagnostics
 	}
 	configured, err := s.server.ConfigureProvider(t.Context(), &tfprotov6.ConfigureProviderRequest{TerraformVersion: "1.11.4", Config: config})
-	must(t, err)
+	Must(t, err)
 	return configured.Diagnostics
 }
 
@@ -68,17 +68,17 @@ func (s *Server) ReadDataSource(t testing.TB, name string, block Object) (Object
 	}
 	config := encode(t, schema.ValueType(), block)
 	validated, err := s.server.ValidateDataResourceConfig(t.Context(), &tfprotov6.ValidateDataResourceConfigRequest{TypeName: name, Config: config})
-	must(t, err)
+	Must(t, err)
 	if len(validated.Diagnostics) != 0 {
 		return nil, validated.Diagnostics
 	}
 	read, err := s.server.ReadDataSource(t.Context(), &tfprotov6.ReadDataSourceRequest{TypeName: name, Config: config})
-	must(t, err)
+	Must(t, err)
 	if len(Diagnostics(read.Diagnostics).Errors()) != 0 || read.State == nil {
 		return nil, read.Diagnostics
 	}
 	value, err := read.State.Unmarshal(schema.ValueType())
-	must(t, err)
+	Must(t, err)
 	state, _ := decode(t, value).(Object)
 	return state, read.Diagnostics
 }
@@ -94,17 +94,17 @@ func (s *Server) OpenEphemeral(t testing.TB, name string, block Object) (Object,
 	}
 	config := encode(t, typ, block)
 	validated, err := s.server.ValidateEphemeralResourceConfig(t.Context(), &tfprotov6.ValidateEphemeralResourceConfigRequest{TypeName: name, Config: config})
-	must(t, err)
+	Must(t, err)
 	if len(validated.Diagnostics) != 0 {
 		return nil, validated.Diagnostics
 	}
 	opened, err := s.server.OpenEphemeralResource(t.Context(), &tfprotov6.OpenEphemeralResourceRequest{TypeName: name, Config: config})
-	must(t, err)
+	Must(t, err)
 	if len(opened.Diagnostics) != 0 || opened.Result == nil {
 		return nil, opened.Diagnostics
 	}
 	value, err := opened.Result.Unmarshal(typ)
-	must(t, err)
+	Must(t, err)
 	result, _ := decode(t, value).(Object)
 	return result, nil
 }
@@ -159,12 +159,4 @@ func Path(diagnostic *tfprotov6.Diagnostic) string {
 		steps = append(steps, fmt.Sprint(step))
 	}
 	return strings.Join(steps, ".")
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -63,11 +63,11 @@ func (r *Resource) Forget(t *testing.T, names ...string) {
 		delete(earlier, name)
 	}
 	raw, err := json.Marshal(earlier)
-	must(t, err)
+	Must(t, err)
 	upgraded, err := r.server.server.UpgradeResourceState(t.Context(), &tfprotov6.UpgradeResourceStateRequest{
 		TypeName: r.name, Version: r.schema.Version, RawState: &tfprotov6.RawState{JSON: raw},
 	})
-	must(t, err)
+	Must(t, err)
 	if len(upgraded.Diagnostics) != 0 {
 		t.Fatal(Diagnostics(upgraded.Diagnostics))
 	}
@@ -79,12 +79,12 @@ func (r *Resource) GivePrivate(t *testing.T, key string, kept any) {
 	t.Helper()
 
 	all := map[string][]byte{}
-	must(t, json.Unmarshal(r.private, &all))
+	Must(t, json.Unmarshal(r.private, &all))
 	raw, err := json.Marshal(kept)
-	must(t, err)
+	Must(t, err)
 	all[key] = raw
 	r.private, err = json.Marshal(all)
-	must(t, err)
+	Must(t, err)
 }
 
 // LosePrivate has the CLI keep the state without its private part, as it does when the
@@ -109,7 +109,7 @@ func (r *Resource) Plan(t testing.TB, config Object) (*Plan, Diagnostics) {
 		TypeName: r.name, Config: dynamic(t, given), PriorState: dynamic(t, r.state), ProposedNewState: dynamic(t, proposed),
 		PriorPrivate: r.private, PriorIdentity: r.identity,
 	})
-	must(t, err)
+	Must(t, err)
 	if len(Diagnostics(planned.Diagnostics).Errors()) != 0 {
 		return nil, planned.Diagnostics
 	}
@@ -132,7 +132,7 @@ func (r *Resource) validate(t testing.TB, config tftypes.Value) Diagnostics {
 		TypeName: r.name, Config: dynamic(t, config),
 		ClientCapabilities: &tfprotov6.ValidateResourceConfigClientCapabilities{WriteOnlyAttributesAllowed: true},
 	})
-	must(t, err)
+	Must(t, err)
 	return validated.Diagnostics
 }
 
@@ -163,7 +163,7 @@ func (p *Plan) Apply(t testing.TB) Diagnostics {
 		TypeName: r.name, Config: dynamic(t, p.config), PriorState: dynamic(t, r.state), PlannedState: dynamic(t, p.planned),
 		PlannedPrivate: p.private, PlannedIdentity: p.identity,
 	})
-	must(t, err)
+	Must(t, err)
 	r.keep(t, applied.NewState, applied.Private, applied.NewIdentity)
 	if len(Diagnostics(applied.Diagnostics).Errors()) == 0 {
 		checkApplied(t, "", p.planned, r.state)
@@ -212,7 +212,7 @@ func (r *Resource) Refresh(t testing.TB) Diagnostics {
 	read, err := r.server.server.ReadResource(t.Context(), &tfprotov6.ReadResourceRequest{
 		TypeName: r.name, CurrentState: dynamic(t, r.state), Private: r.private, CurrentIdentity: r.identity,
 	})
-	must(t, err)
+	Must(t, err)
 	r.keep(t, read.NewState, read.Private, read.NewIdentity)
 	return read.Diagnostics
 }
@@ -232,7 +232,7 @@ func (r *Resource) decode(t testing.TB, from *tfprotov6.DynamicValue) tftypes.Va
 		return tftypes.NewValue(r.schema.ValueType(), nil)
 	}
 	decoded, err := from.Unmarshal(r.schema.ValueType())
-	must(t, err)
+	Must(t, err)
 	return decoded
 }
 
@@ -240,6 +240,6 @@ func dynamic(t testing.TB, from tftypes.Value) *tfprotov6.DynamicValue {
 	t.Helper()
 
 	encoded, err := tfprotov6.NewDynamicValue(from.Type(), from)
-	must(t, err)
+	Must(t, err)
 	return &encoded
 }

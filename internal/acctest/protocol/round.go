@@ -25,7 +25,7 @@ func (r *Resource) Round(t testing.TB, config Object) Round {
 
 	given, state := value(t, r.schema.ValueType(), config), dynamic(t, r.state)
 	kept, err := json.Marshal(r.State)
-	must(t, err)
+	Must(t, err)
 	return Round{
 		server:    r.server.server,
 		upgraded:  &tfprotov6.UpgradeResourceStateRequest{TypeName: r.name, Version: r.schema.Version, RawState: &tfprotov6.RawState{JSON: kept}},
@@ -49,7 +49,7 @@ type Asked struct {
 func (r Round) CheckAllocations(t *testing.T, all map[string]Asked) {
 	t.Helper()
 	for name, each := range all {
-		allocations := testing.AllocsPerRun(5, func() { must(t, each.Call(r, t.Context())) })
+		allocations := testing.AllocsPerRun(5, func() { Must(t, each.Call(r, t.Context())) })
 		t.Logf("%s: %.0f allocations", name, allocations)
 		if allocations > each.Budget {
 			t.Errorf("%s makes %.0f allocations, more than %.0f", name, allocations, each.Budget)
@@ -64,7 +64,7 @@ func (r Round) Benchmark(b *testing.B, all map[string]Asked) {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
-				must(b, each.Call(r, b.Context()))
+				Must(b, each.Call(r, b.Context()))
 			}
 		})
 	}

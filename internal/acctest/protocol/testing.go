@@ -12,7 +12,9 @@ import (
 // Must ends the test where there is an error.
 func Must(t testing.TB, err error) {
 	t.Helper()
-	must(t, err)
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 // EachLab is [labtest.EachVersion] with a lab that is made for the version.
@@ -77,7 +79,7 @@ func (l *Lab) Spoil(t testing.TB, fault pvelab.Fault) (mend func()) {
 	t.Helper()
 
 	id, err := l.Faults().Add(fault)
-	must(t, err)
+	Must(t, err)
 	return func() { l.Faults().Remove(id) }
 }
 
@@ -87,7 +89,7 @@ func (l *Lab) Hold(t testing.TB, task pvelab.TaskFault) int {
 
 	task.Hold = true
 	id, err := l.Faults().AddTask(task)
-	must(t, err)
+	Must(t, err)
 	return id
 }
 
@@ -119,5 +121,17 @@ func wantPromised(t testing.TB, at string, first, final any) {
 		for name := range promised {
 			wantPromised(t, at+"."+name, promised[name], kept[name])
 		}
+	}
+}
+
+// WantEmpty wants a refresh that says nothing, and an empty plan after it.
+func (r *Resource) WantEmpty(t testing.TB, config Object) {
+	t.Helper()
+
+	if diagnostics := r.Refresh(t); len(diagnostics) != 0 {
+		t.Error(diagnostics)
+	}
+	if plan, diagnostics := r.Plan(t, config); plan == nil || !plan.Empty() {
+		t.Errorf("the plan is not empty: %s", diagnostics)
 	}
 }

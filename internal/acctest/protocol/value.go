@@ -49,7 +49,7 @@ func encode(t testing.TB, as tftypes.Type, given any) *tfprotov6.DynamicValue {
 	t.Helper()
 
 	dynamic, err := tfprotov6.NewDynamicValue(as, value(t, as, given))
-	must(t, err)
+	Must(t, err)
 	return &dynamic
 }
 
@@ -73,7 +73,7 @@ func value(t testing.TB, as tftypes.Type, given any) tftypes.Value {
 	case []any:
 		return listValue(t, as, v)
 	default:
-		must(t, tftypes.ValidateValue(as, v))
+		Must(t, tftypes.ValidateValue(as, v))
 		return tftypes.NewValue(as, v)
 	}
 }
@@ -184,6 +184,6 @@ func plain[T any](t testing.TB, v tftypes.Value) T {
 	t.Helper()
 
 	var into T
-	must(t, v.As(&into))
+	Must(t, v.As(&into))
 	return into
 }

@@ -146,9 +146,5 @@ func refused(t *testing.T, lab *protocol.Lab, config protocol.Object, says ...st
 	if len(diagnostics.Errors()) == 0 {
 		t.Fatalf("%v is accepted", config)
 	}
-	for _, text := range says {
-		if !strings.Contains(diagnostics.String(), text) {
-			t.Errorf("%v: the error does not say %q: %s", config, text, diagnostics)
-		}
-	}
+	diagnostics.Says(t, says...)
 }

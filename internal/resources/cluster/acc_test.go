@@ -41,16 +41,6 @@ func examples(t *testing.T, prefix string, kinds []string) string {
 	return strings.ReplaceAll(own.Replace(all.String()), "acc-", prefix)
 }
 
-// wantEmpty wants nothing left to do.
-func wantEmpty(t *testing.T, workspace *cli.Workspace) {
-	t.Helper()
-	changes, output, err := workspace.Plan(t.Context())
-	acctest.Must(t, err)
-	if changes {
-		t.Fatalf("the second plan is not empty:\n%s", output)
-	}
-}
-
 // TestAccObjects makes, makes anew, changes and destroys what the examples show.
 func TestAccObjects(t *testing.T) {
 	t.Parallel()
@@ -59,10 +49,10 @@ func TestAccObjects(t *testing.T) {
 		configuration := target.Provider() + examples(t, "acc-", together)
 		acctest.Must(t, workspace.Write(configuration))
 		acctest.MustRun(t, workspace, "apply", "-auto-approve")
-		wantEmpty(t, workspace)
+		acctest.EmptyPlan(t, workspace)
 		acctest.MustRun(t, workspace, "taint", "proxmox_pool.web")
 		acctest.MustRun(t, workspace, "apply", "-auto-approve")
-		wantEmpty(t, workspace)
+		acctest.EmptyPlan(t, workspace)
 
 		changed := strings.NewReplacer(
 			`"What customers see"`, `"Others"`, `, "VM.PowerMgmt"`, "", `"Who is called at night"`, `"Others"`, `= "Ann"`, `= "Anna"`, `"Single sign-on"`, `"Others"`,
@@ -73,7 +63,7 @@ func TestAccObjects(t *testing.T) {
 		if !strings.Contains(output, "3 added, 6 changed, 3 destroyed") {
 			t.Errorf("a role, a pool, a group, two users and a realm are changed, a token and two lines made anew:\n%s", output)
 		}
-		wantEmpty(t, workspace)
+		acctest.EmptyPlan(t, workspace)
 		acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 	})
 }
@@ -109,7 +99,7 @@ func TestAccObjects_killed(t *testing.T) {
 			}
 		}
 		if does == "apply" {
-			wantEmpty(t, workspace)
+			acctest.EmptyPlan(t, workspace)
 		}
 	}
 	t.Logf("killed %d times", killed)

@@ -34,17 +34,6 @@ func storageClass(storage string) protocol.Object {
 	return protocol.Object{"a": protocol.Object{"storage": storage, "content": []any{"images"}}}
 }
 
-// wantEmpty refreshes, and wants a plan that changes nothing.
-func wantEmpty(t *testing.T, r *protocol.Resource, config protocol.Object) {
-	t.Helper()
-	if diagnostics := r.Refresh(t); len(diagnostics) != 0 {
-		t.Error(diagnostics)
-	}
-	if plan, diagnostics := r.Plan(t, config); plan == nil || !plan.Empty() {
-		t.Errorf("the plan is not empty: %s", diagnostics)
-	}
-}
-
 func pools(t *testing.T, lab *protocol.Lab) string {
 	t.Helper()
 	var found []struct {
@@ -77,7 +66,7 @@ func TestCourse(t *testing.T) {
 	if !strings.Contains(pools(t, lab), "fresh") {
 		t.Errorf("the pools are %s", pools(t, lab))
 	}
-	wantEmpty(t, connection, config)
+	connection.WantEmpty(t, config)
 
 	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPut, "/storage/local-lvm", byhand.Params{"disable": 1}, nil))
 	lab.NextRun(t)
@@ -97,7 +86,7 @@ func TestCourse(t *testing.T) {
 	if diagnostics := connection.Apply(t, config); len(diagnostics) != 0 {
 		t.Error(diagnostics)
 	}
-	wantEmpty(t, connection, config)
+	connection.WantEmpty(t, config)
 
 	if diagnostics := connection.Apply(t, nil); len(diagnostics) != 0 || !strings.Contains(pools(t, lab), "fresh") {
 		t.Errorf("after the destruction the pools are %s: %s", pools(t, lab), diagnostics)
@@ -119,7 +108,7 @@ func TestNotReady(t *testing.T) {
 	if diagnostics := connection.Apply(t, declared(wrong)); len(diagnostics) != 0 || connection.State["ready"] != false {
 		t.Errorf("%v: %s", connection.State["ready"], diagnostics)
 	}
-	wantEmpty(t, connection, declared(wrong))
+	connection.WantEmpty(t, declared(wrong))
 	wrong["require_ready"] = true
 	connection.Apply(t, declared(wrong)).Single(t, "The connection is not ready")
 	if connection.State["require_ready"] != false {

@@ -15,10 +15,7 @@ const fast = 1000
 // TestAccContainer_refreshBudget refreshes a hundred containers on three nodes: one
 // call for each, one list of the cluster, one of each node.
 func TestAccContainer_refreshBudget(t *testing.T) {
-	if testing.Short() {
-		t.Skip("makes a hundred containers")
-	}
-	t.Parallel()
+	acctest.Long(t, "makes a hundred containers")
 	target := newTarget(t, pvelab.Options{Speed: fast})
 	number := target.UpTo(100)
 	workspace := target.Workspace(t)

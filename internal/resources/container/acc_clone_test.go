@@ -68,7 +68,7 @@ resource "proxmox_container" "test" {
 	if made.Values["status"] != "running" {
 		t.Errorf("it is %v", made.Values["status"])
 	}
-	empty(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 	checkImport(t, target, configuration, int(vmid))
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 	if after := config(t, target, source); after["digest"] != before["digest"] {

@@ -53,9 +53,7 @@ resource "proxmox_container" "test" {
 // planned wants an empty plan.
 func planned(t *testing.T, workspace *cli.Workspace) {
 	t.Helper()
-	if changes, output, err := workspace.Plan(context.Background()); err != nil || changes {
-		t.Errorf("the plan is not empty: %v\n%s", err, output)
-	}
+	acctest.EmptyPlan(t, workspace)
 }
 
 // TestAccContainer_ha goes through the life of a container under HA and replication, which
@@ -95,10 +93,7 @@ func TestAccContainer_ha(t *testing.T) {
 // TestAccContainer_haKilled kills the provider at each call about HA and replication, of a
 // reinstallation.
 func TestAccContainer_haKilled(t *testing.T) {
-	if testing.Short() {
-		t.Skip("reinstalls a container for every call")
-	}
-	t.Parallel()
+	acctest.Long(t, "reinstalls a container for every call")
 	target := acctest.OnlyLab(t, "it takes ZFS", pvelab.Options{Speed: 1000})
 	const around = "reinstall = {}\nha = { max_restart = 3 }\nreplication = { pve2 = { schedule = \"*/5\" } }"
 	workspace := target.Workspace(t)

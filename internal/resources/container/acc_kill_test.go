@@ -39,7 +39,7 @@ func TestAccContainer_killed(t *testing.T) {
 			// The state's lock is the dead process'.
 			acctest.MustRun(t, workspace, "apply", "-auto-approve", "-lock=false")
 			checkReinstalled(t, target, target.First, before)
-			empty(t, workspace)
+			acctest.EmptyPlan(t, workspace)
 		})
 	}
 }
@@ -79,7 +79,7 @@ func TestAccContainer_interrupted(t *testing.T) {
 		t.Errorf("the next apply left %v", got.Values)
 	}
 	only(t, target)
-	empty(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 }
 
 // TestAccContainer_killedCreating kills a creation: nothing is in the state, and no
@@ -99,16 +99,13 @@ func TestAccContainer_killedCreating(t *testing.T) {
 	acctest.MustRun(t, workspace, "import", "-lock=false", address, fmt.Sprint(vmid))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-lock=false")
 	only(t, target)
-	empty(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 }
 
 // TestAccContainer_killedCloning kills the provider after every change of a create that
 // clones a container and migrates it: one container is there in the end.
 func TestAccContainer_killedCloning(t *testing.T) {
-	if testing.Short() {
-		t.Skip("clones a container for every change that a create makes")
-	}
-	t.Parallel()
+	acctest.Long(t, "clones a container for every change that a create makes")
 	target := acctest.OnlyLab(t, "it takes two nodes, each with a storage of its own for containers", pvelab.Options{Speed: fast})
 	acctest.Must(t, target.Hand.Task(context.Background(), http.MethodPost, "/nodes/pve1/lxc", byhand.Params{
 		"vmid": 9100, "hostname": "original", "ostemplate": oldTemplate, "unprivileged": 1, "rootfs": "local-lvm:1",
@@ -141,10 +138,7 @@ func killedMaking(t *testing.T, target *acctest.Target, node, configuration stri
 // TestAccContainer_killedMoving kills the provider after every change of an update that
 // stops a running container to move a volume: the next apply leaves it running.
 func TestAccContainer_killedMoving(t *testing.T) {
-	if testing.Short() {
-		t.Skip("moves a volume for every change that this makes")
-	}
-	t.Parallel()
+	acctest.Long(t, "moves a volume for every change that this makes")
 	target := acctest.OnlyLab(t, "it takes two storages for containers", pvelab.Options{Speed: fast})
 	on := func(storage string) string {
 		return block(target, oldTemplate, fmt.Sprintf(`
@@ -172,7 +166,7 @@ func TestAccContainer_killedMoving(t *testing.T) {
 		if status := acctest.Resource(t, workspace, address).Values["status"]; status != "running" {
 			t.Errorf("killed after call %d it is %v", calls, status)
 		}
-		empty(t, workspace)
+		acctest.EmptyPlan(t, workspace)
 	}
 	t.Logf("killed after each of %d changes", calls-1)
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
@@ -204,7 +198,7 @@ func finishMaking(t *testing.T, target *acctest.Target, workspace *cli.Workspace
 			acctest.Must(t, target.Hand.Destroy(context.Background(), guest.VMID))
 		}
 	}
-	empty(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 }
 
 // vmidIn is the id of the test's container in a workspace's state.
@@ -239,7 +233,7 @@ func TestAccContainer_killedAsItWas(t *testing.T) {
 				}
 			}
 			checkReinstalled(t, target, target.First, before)
-			empty(t, workspace)
+			acctest.EmptyPlan(t, workspace)
 		})
 	}
 }

@@ -68,7 +68,7 @@ func TestAccContainer_version(t *testing.T) {
 			t.Errorf("%s: %v", version, err)
 		}
 		if !refused {
-			empty(t, workspace)
+			acctest.EmptyPlan(t, workspace)
 			acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 		}
 	}

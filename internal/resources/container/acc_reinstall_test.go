@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest"
-	"terraform-provider-proxmox/internal/acctest/cli"
 	"terraform-provider-proxmox/internal/acctest/proxy"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -82,7 +81,7 @@ func TestAccContainer_reinstall(t *testing.T) {
 					t.Errorf("its uid is %v, not %v; it is %v", got["uid"], uid, got["status"])
 				}
 			}
-			empty(t, workspace)
+			acctest.EmptyPlan(t, workspace)
 			if got := acctest.Resource(t, workspace, address).Values["protection"]; got != true {
 				t.Errorf("protection is %v", got)
 			}
@@ -110,13 +109,6 @@ func contents(target *acctest.Target, vmid int) map[string]string {
 		return nil
 	}
 	return target.Lab.Contents(vmid)
-}
-
-func empty(t *testing.T, workspace *cli.Workspace) {
-	t.Helper()
-	if _, err := workspace.Run(context.Background(), "plan", "-detailed-exitcode"); err != nil {
-		t.Errorf("the plan is not empty: %v", err)
-	}
 }
 
 // checkReinstalled wants the same data on mp0, other data elsewhere, a finished
@@ -189,7 +181,7 @@ func TestAccContainer_reinstallBroken(t *testing.T) {
 			}
 			acctest.MustRun(t, workspace, "apply", "-auto-approve")
 			checkReinstalled(t, target, target.First, before)
-			empty(t, workspace)
+			acctest.EmptyPlan(t, workspace)
 		})
 	}
 }

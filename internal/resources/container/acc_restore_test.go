@@ -56,7 +56,7 @@ func TestAccContainer_restore(t *testing.T) {
 	workspace := target.Workspace(t)
 	acctest.Must(t, workspace.Write(restored(inner, "acc-copy", backup)))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
-	empty(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 	made := vmidIn(t, workspace)
 	before, after := config(t, target, target.Last), config(t, target, made)
 	for key, want := range map[string]acctest.Want{
@@ -83,7 +83,7 @@ func checkImport(t *testing.T, target *acctest.Target, configuration string, vmi
 	acctest.Must(t, workspace.Write(configuration))
 	acctest.MustRun(t, workspace, "import", address, fmt.Sprint(vmid))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
-	empty(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 	if now := vmidIn(t, workspace); now != vmid {
 		t.Errorf("container %d was replaced by %d", vmid, now)
 	}
@@ -92,10 +92,7 @@ func checkImport(t *testing.T, target *acctest.Target, configuration string, vmi
 // TestAccContainer_restoreKilled kills the provider after every change of a creation
 // from a backup: one container is there in the end.
 func TestAccContainer_restoreKilled(t *testing.T) {
-	if testing.Short() {
-		t.Skip("creates a container for every change that a create makes")
-	}
-	t.Parallel()
+	acctest.Long(t, "creates a container for every change that a create makes")
 	target, backup := backedUp(t, newTarget(t, pvelab.Options{Speed: fast}))
 	killedMaking(t, target, target.Node, restored(target, "acc-restored", backup))
 }

@@ -39,12 +39,7 @@ func vmids(t *testing.T, lab *protocol.Lab) string {
 func wantEmpty(t *testing.T, lab *protocol.Lab, guest *protocol.Resource, config object) {
 	t.Helper()
 	lab.NextRun(t)
-	if diagnostics := guest.Refresh(t); len(diagnostics) != 0 {
-		t.Error(diagnostics)
-	}
-	if plan, diagnostics := guest.Plan(t, config); plan == nil || !plan.Empty() {
-		t.Errorf("the plan is not empty: %s", diagnostics)
-	}
+	guest.WantEmpty(t, config)
 }
 
 // TestChangesInPlace: volumes grow, come and go, interfaces come, settings return to

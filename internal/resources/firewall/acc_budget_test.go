@@ -25,10 +25,7 @@ const inForce = "options = { enabled = true, policy_in = \"DROP\" }\n"
 
 // TestAccFirewall_budget counts the calls for a list of 200 rules.
 func TestAccFirewall_budget(t *testing.T) {
-	if testing.Short() {
-		t.Skip("makes 200 rules")
-	}
-	t.Parallel()
+	acctest.Long(t, "makes 200 rules")
 	target := acctest.New(t, pvelab.Options{Speed: fast})
 	number := target.UpTo(200)
 	vmid := guest(t, target, filtered)
@@ -103,9 +100,7 @@ func TestAccFirewall_tagged(t *testing.T) {
 		acctest.Must(t, workspace.Write(config(step.rules)))
 		acctest.MustRun(t, workspace, "apply", "-auto-approve")
 		wantRules(t, target.Hand, at, step.want...)
-		if changes, output, err := workspace.Plan(context.Background()); err != nil || changes {
-			t.Errorf("the plan is not empty: %v\n%s", err, output)
-		}
+		acctest.EmptyPlan(t, workspace)
 	}
 
 	// Somebody moves his rule before ours: that is his.

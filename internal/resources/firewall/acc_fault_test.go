@@ -22,10 +22,7 @@ var (
 // update, at some of the calls; the next apply finishes what was begun. (Each
 // call is tried where the job is tested by itself.)
 func TestAccFirewall_killed(t *testing.T) {
-	if testing.Short() {
-		t.Skip("kills many providers")
-	}
-	t.Parallel()
+	acctest.Long(t, "kills many providers")
 	target := acctest.New(t)
 	vmid := guest(t, target, filtered)
 	at := place(target, vmid)

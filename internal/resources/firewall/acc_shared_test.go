@@ -24,9 +24,7 @@ resource "proxmox_firewall" "test" {
 
 func noChanges(t *testing.T, workspace *cli.Workspace) {
 	t.Helper()
-	if changes, output, err := workspace.Plan(context.Background()); err != nil || changes {
-		t.Errorf("the plan is not empty: %v\n%s", err, output)
-	}
+	acctest.EmptyPlan(t, workspace)
 }
 
 // said wants parts of an output, whatever the CLI's line breaks.

@@ -70,12 +70,7 @@ func apply(t *testing.T, r *protocol.Resource, config object) {
 func wantEmpty(t *testing.T, lab *protocol.Lab, r *protocol.Resource, config object) {
 	t.Helper()
 	lab.NextRun(t)
-	if diagnostics := r.Refresh(t); len(diagnostics) != 0 {
-		t.Error(diagnostics)
-	}
-	if plan, diagnostics := r.Plan(t, config); plan == nil || !plan.Empty() {
-		t.Errorf("the plan is not empty: %s", diagnostics)
-	}
+	r.WantEmpty(t, config)
 }
 
 // wantRefused wants these words, no change of a firewall, and nothing new in the

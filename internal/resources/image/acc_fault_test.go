@@ -23,7 +23,7 @@ func TestAccImage_interrupted(t *testing.T) {
 	acctest.Must(t, err)
 	b.write(b.image("", one))
 	output, _ := b.StopAt(t, b.Workspace, proxy.Fault{Path: proxy.Polls("download")}, (*cli.Process).Interrupt, "apply", "-auto-approve")
-	says(t, output, "it was interrupted", "Nothing is left of the file")
+	acctest.Says(t, output, "it was interrupted", "Nothing is left of the file")
 	b.wantFiles()
 	b.apply(b.image("", one))
 	acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")
@@ -40,7 +40,7 @@ func TestAccImage_outOfTime(t *testing.T) {
 	if err == nil {
 		t.Errorf("it is there:\n%s", output)
 	}
-	says(t, output, "its time ran out", "timeouts")
+	acctest.Says(t, output, "its time ran out", "timeouts")
 	b.wantFiles()
 	b.apply(b.image("", one))
 	acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")
@@ -48,10 +48,7 @@ func TestAccImage_outOfTime(t *testing.T) {
 
 // TestAccImage_faults survives lost answers of each call that changes something.
 func TestAccImage_faults(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not in a short round")
-	}
-	t.Parallel()
+	acctest.Long(t, "not in a short round")
 	b := newBench(t, acctest.New(t))
 	local := filepath.Join(t.TempDir(), "a.raw")
 	acctest.Must(t, os.WriteFile(local, []byte(disk(two)), 0o600))

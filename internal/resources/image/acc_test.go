@@ -97,15 +97,6 @@ func (b *bench) wantFiles(want ...string) {
 	}
 }
 
-func says(t *testing.T, output string, words ...string) {
-	t.Helper()
-	for _, each := range words {
-		if !strings.Contains(acctest.Unwrap(output), each) {
-			t.Errorf("it does not say %q:\n%s", each, output)
-		}
-	}
-}
-
 // TestAccImage_lifecycle goes once through everything that happens to an image.
 func TestAccImage_lifecycle(t *testing.T) {
 	t.Parallel()
@@ -136,7 +127,7 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 	if err == nil {
 		t.Errorf("a file is loaded over another:\n%s", output)
 	}
-	says(t, output, "exists already", "create_before_destroy")
+	acctest.Says(t, output, "exists already", "create_before_destroy")
 	b.apply(b.image("-b", one, early))
 	b.wantFiles("-b.raw")
 
@@ -146,7 +137,7 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 	if err == nil {
 		t.Errorf("what exists is taken over:\n%s", output)
 	}
-	says(t, output, "exists already", "terraform import <address> "+b.Node+"/local:import/"+b.name+"-b.raw")
+	acctest.Says(t, output, "exists already", "terraform import <address> "+b.Node+"/local:import/"+b.name+"-b.raw")
 	acctest.MustRun(t, b.Workspace, "import", address, b.Node+"/local:import/"+b.name+"-b.raw")
 	before := b.Proxy.Count()
 	b.apply(b.image("-b", one))
@@ -192,10 +183,7 @@ resource "proxmox_vm" "test" {
 // TestAccImage_killed kills the provider after each change that a create makes on the
 // storage. The next apply loads the file, or says how to import the one that is there.
 func TestAccImage_killed(t *testing.T) {
-	if testing.Short() {
-		t.Skip("kills many providers")
-	}
-	t.Parallel()
+	acctest.Long(t, "kills many providers")
 	b := newBench(t, acctest.New(t))
 	ctx := context.Background()
 	b.write(b.image("", one))
@@ -207,7 +195,7 @@ func TestAccImage_killed(t *testing.T) {
 		b.settle()
 		output, err := b.Workspace.Run(ctx, "apply", "-auto-approve", "-lock=false")
 		if err != nil {
-			says(t, output, "exists already", "terraform import")
+			acctest.Says(t, output, "exists already", "terraform import")
 			acctest.MustRun(t, b.Workspace, "import", "-lock=false", address, b.Node+"/local:import/"+b.name+".raw")
 			acctest.MustRun(t, b.Workspace, "apply", "-auto-approve", "-lock=false")
 			imported++

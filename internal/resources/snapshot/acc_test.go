@@ -1,7 +1,6 @@
 package snapshot_test
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -35,9 +34,7 @@ resource "proxmox_snapshot" "before" {
 }
 `, target.Node))))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
-	if changes, output, err := workspace.Plan(context.Background()); err != nil || changes {
-		t.Errorf("the plan is not empty: %v\n%s", err, output)
-	}
+	acctest.EmptyPlan(t, workspace)
 	if output := acctest.MustRun(t, workspace, "destroy", "-auto-approve"); !strings.Contains(output, "has snapshots, which go with it") {
 		t.Errorf("it does not tell of the snapshot:\n%s", output)
 	}

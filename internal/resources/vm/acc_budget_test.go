@@ -89,10 +89,7 @@ func list(texts []string) string { return `["` + strings.Join(texts, `", "`) + `
 // TestAccVM_refreshBudget refreshes a hundred VMs on three nodes: one call for
 // each, one list of the cluster, one of each node, and one to sign in.
 func TestAccVM_refreshBudget(t *testing.T) {
-	if testing.Short() {
-		t.Skip("makes a hundred VMs")
-	}
-	t.Parallel()
+	acctest.Long(t, "makes a hundred VMs")
 	target := acctest.New(t, pvelab.Options{Speed: fast})
 	number := target.UpTo(100)
 	workspace := target.Workspace(t)
@@ -120,10 +117,7 @@ func TestAccVM_refreshBudget(t *testing.T) {
 // TestAccVM_twenty makes twenty VMs in one apply: no collision, and ids upward
 // without a gap that somebody else's VM did not make.
 func TestAccVM_twenty(t *testing.T) {
-	if testing.Short() {
-		t.Skip("makes twenty VMs")
-	}
-	t.Parallel()
+	acctest.Long(t, "makes twenty VMs")
 	target := acctest.New(t)
 	ctx := context.Background()
 	stranger := target.First + 7

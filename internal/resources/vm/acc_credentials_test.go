@@ -86,10 +86,7 @@ func (a *twenty) succeeds(t *testing.T) {
 
 // TestAccVM_ticketExpires invalidates all tickets in the middle of an apply.
 func TestAccVM_ticketExpires(t *testing.T) {
-	if testing.Short() {
-		t.Skip("makes twenty VMs")
-	}
-	t.Parallel()
+	acctest.Long(t, "makes twenty VMs")
 	target := acctest.OnlyLab(t, "tickets have to expire")
 	file := filepath.Join(t.TempDir(), "password")
 	acctest.Must(t, os.WriteFile(file, []byte(target.Lab.RootPassword()+"\n"), 0o600))
@@ -108,10 +105,7 @@ func TestAccVM_ticketExpires(t *testing.T) {
 // TestAccVM_tokenRotated gives the token another secret in the middle of an
 // apply, and then takes it away.
 func TestAccVM_tokenRotated(t *testing.T) {
-	if testing.Short() {
-		t.Skip("makes twenty VMs")
-	}
-	t.Parallel()
+	acctest.Long(t, "makes twenty VMs")
 	target := acctest.New(t)
 	ctx := context.Background()
 	const path = "/access/users/root@pam/token/rotated"
@@ -152,10 +146,7 @@ func TestAccVM_tokenRotated(t *testing.T) {
 // TestAccVM_endpointFails takes the node away that answers, in the middle of an
 // apply on another one.
 func TestAccVM_endpointFails(t *testing.T) {
-	if testing.Short() {
-		t.Skip("makes twenty VMs")
-	}
-	t.Parallel()
+	acctest.Long(t, "makes twenty VMs")
 	target := acctest.New(t)
 	a := startTwenty(t, target, fmt.Sprintf("endpoint = %q\nfallback_endpoints = [%q]\ntoken_id = %q\ntoken_secret = %q",
 		target.Endpoint, target.Direct, target.TokenID, target.TokenSecret))

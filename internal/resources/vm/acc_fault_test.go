@@ -77,7 +77,7 @@ func survives(t *testing.T, target *acctest.Target, power string, hits func() in
 	if one.VMID != vmidOf(vm) {
 		t.Errorf("the state names VM %d, PVE has %d", vmidOf(vm), one.VMID)
 	}
-	emptyPlan(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 	onlyTemplatesLeft(t, target)
 }

@@ -1,7 +1,6 @@
 package vm_test
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -12,10 +11,7 @@ import (
 // TestAccVM_fifty makes fifty VMs at once from one template: no id collides, and
 // nobody is shown a lock.
 func TestAccVM_fifty(t *testing.T) {
-	if testing.Short() {
-		t.Skip("makes fifty VMs")
-	}
-	t.Parallel()
+	acctest.Long(t, "makes fifty VMs")
 	target := acctest.New(t)
 	number := target.UpTo(50)
 	workspace := target.Workspace(t)
@@ -42,9 +38,7 @@ resource "proxmox_vm" "many" {
 	for n := range number {
 		target.One(t, fmt.Sprintf("acc-fifty-%d", n))
 	}
-	if changes, output, err := workspace.Plan(context.Background()); err != nil || changes {
-		t.Errorf("the plan is not empty: %v\n%s", err, output)
-	}
+	acctest.EmptyPlan(t, workspace)
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve", "-parallelism=50")
 	onlyTemplatesLeft(t, target)
 }

@@ -75,7 +75,7 @@ func TestAccVM_ha(t *testing.T) {
 			t.Errorf("the jobs are %v", made)
 		}
 		has(t, "the job", made["pve2"], map[string]string{"schedule": "*/5", "comment": "a copy"})
-		emptyPlan(t, workspace)
+		acctest.EmptyPlan(t, workspace)
 
 		// Each changes in place, and back to PVE's default.
 		said(t, apply(t, workspace, config(`
@@ -88,7 +88,7 @@ func TestAccVM_ha(t *testing.T) {
 			t.Errorf("the jobs are %v", made)
 		}
 		has(t, "the job", made["pve2"], map[string]string{"rate": "10", "disable": "1", "comment": "<nil>", "schedule": "<nil>"})
-		emptyPlan(t, workspace)
+		acctest.EmptyPlan(t, workspace)
 
 		// Drift is shown and mended.
 		acctest.Must(t, target.Hand.Call(ctx, http.MethodDelete, "/cluster/ha/resources/"+sid, nil, nil))
@@ -97,17 +97,17 @@ func TestAccVM_ha(t *testing.T) {
 		said(t, output, "+ ha", "rate_mbps", "0 added, 1 changed")
 		has(t, "HA", service(t, target, sid), map[string]string{"request_state": "started", "max_relocate": "2"})
 		has(t, "the job", jobs(t, target, vmid)["pve2"], map[string]string{"rate": "10"})
-		emptyPlan(t, workspace)
+		acctest.EmptyPlan(t, workspace)
 
 		// HA does what power and its own state say, and the plan tells.
 		said(t, apply(t, workspace, config("power = \"stopped\"\nha = {}\nreplication = { pve2 = {} }")), "The HA manager stops VM")
 		has(t, "HA", service(t, target, sid), map[string]string{"request_state": "stopped"})
-		emptyPlan(t, workspace)
+		acctest.EmptyPlan(t, workspace)
 		said(t, apply(t, workspace, config("ha = { state = \"started\" }\nreplication = { pve2 = {} }")), "The HA manager starts VM")
 		if status, err := target.Hand.Status(ctx, vmid); err != nil || status != "running" {
 			t.Errorf("the VM is %s (%v)", status, err)
 		}
-		emptyPlan(t, workspace)
+		acctest.EmptyPlan(t, workspace)
 		acctest.Must(t, workspace.Write(config("power = \"stopped\"\nha = { state = \"started\" }")))
 		planFails(t, workspace, "HA would have the guest running")
 
@@ -120,13 +120,13 @@ func TestAccVM_ha(t *testing.T) {
 			t.Errorf("the VM is %s (%v)", status, err)
 		}
 		acctest.Must(t, target.Hand.Call(ctx, http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": sid, "max_restart": 5}, nil))
-		emptyPlan(t, workspace)
+		acctest.EmptyPlan(t, workspace)
 		refuses(t, workspace, destroyArgs, "The HA manager manages it", "not configured here")
 
 		// Configured, it is taken over, and goes with the VM.
 		said(t, apply(t, workspace, config("ha = {}\nreplication = { pve2 = {} }")), "manages VM", "already")
 		has(t, "HA", service(t, target, sid), map[string]string{"max_restart": "5"})
-		emptyPlan(t, workspace)
+		acctest.EmptyPlan(t, workspace)
 		acctest.MustRun(t, workspace, destroyArgs...)
 		if left := service(t, target, sid); left != nil || len(jobs(t, target, vmid)) > 0 {
 			t.Errorf("these are left: %v, %v", left, jobs(t, target, vmid))
@@ -150,7 +150,7 @@ func TestAccVM_haMoves(t *testing.T) {
 	for end := time.Now().Add(time.Minute); jobs(t, target, vmidOf(vm))["pve1"] == nil && time.Now().Before(end); {
 		time.Sleep(20 * time.Millisecond)
 	}
-	emptyPlan(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 	if jobs(t, target, vmidOf(vm))["pve1"] == nil {
 		t.Errorf("the job has not turned around: %v", jobs(t, target, vmidOf(vm)))
 	}
@@ -202,7 +202,7 @@ func TestAccVM_haImported(t *testing.T) {
 	workspace, vm := applied(t, target, config)
 	acctest.MustRun(t, workspace, "state", "rm", address)
 	acctest.MustRun(t, workspace, "import", address, fmt.Sprint(vmidOf(vm)))
-	emptyPlan(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 	acctest.MustRun(t, workspace, destroyArgs...)
 	if left := jobs(t, target, vmidOf(vm)); len(left) > 0 || service(t, target, fmt.Sprintf("vm:%d", vmidOf(vm))) != nil {
 		t.Errorf("these are left: %v", left)
@@ -249,10 +249,7 @@ const around = "/cluster/(ha|replication).*"
 // creation, an update and a destruction. Nothing is doubled or left, and the next apply
 // finishes.
 func TestAccVM_haKilled(t *testing.T) {
-	if testing.Short() {
-		t.Skip("makes a VM for every call")
-	}
-	t.Parallel()
+	acctest.Long(t, "makes a VM for every call")
 	target := acctest.OnlyLab(t, "it takes ZFS", pvelab.Options{Speed: fast})
 	check := func(t *testing.T, vmid, change int) {
 		t.Helper()
@@ -273,14 +270,14 @@ func TestAccVM_haKilled(t *testing.T) {
 		recovers(t, target, workspace, name)
 		vmid := target.One(t, name).VMID
 		check(t, vmid, 0)
-		emptyPlan(t, workspace)
+		acctest.EmptyPlan(t, workspace)
 
 		acctest.Must(t, workspace.Write(bound(target, name, 1)))
 		acctest.MustRun(t, workspace, "plan", "-out", "update.plan")
 		more = killedAt(t, target, workspace, at, "apply", "update.plan") || more
 		acctest.MustRun(t, workspace, applyArgs...)
 		check(t, vmid, 1)
-		emptyPlan(t, workspace)
+		acctest.EmptyPlan(t, workspace)
 
 		acctest.MustRun(t, workspace, "plan", "-destroy", "-out", "destroy.plan")
 		more = killedAt(t, target, workspace, at, "apply", "destroy.plan") || more
@@ -310,10 +307,10 @@ func TestAccVM_haLostAnswers(t *testing.T) {
 	const resources, replications = "/cluster/ha/resources", "/cluster/replication"
 	lose("POST "+resources, "POST "+replications)
 	workspace, vm := applied(t, target, bound(target, "acc-ha-lost", 0))
-	emptyPlan(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 	lose("PUT "+resources+"/.*", "PUT "+replications+"/.*")
 	apply(t, workspace, strings.ReplaceAll(bound(target, "acc-ha-lost", 2), "pve3", "pve2"))
-	emptyPlan(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 	lose("DELETE "+resources+"/.*", "DELETE "+replications+"/.*")
 	acctest.MustRun(t, workspace, destroyArgs...)
 	if left := jobs(t, target, vmidOf(vm)); len(left) > 0 || service(t, target, fmt.Sprintf("vm:%d", vmidOf(vm))) != nil {

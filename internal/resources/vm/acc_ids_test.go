@@ -97,10 +97,7 @@ func TestAccVM_idsAreNotReused(t *testing.T) {
 // TestAccVM_idsOfTwoProcesses has two runs make guests at once, destroy them and
 // make others.
 func TestAccVM_idsOfTwoProcesses(t *testing.T) {
-	if testing.Short() {
-		t.Skip("makes twelve VMs")
-	}
-	t.Parallel()
+	acctest.Long(t, "makes twelve VMs")
 	target := acctest.New(t)
 	pool := ledgerPool(t, target, "acc-two")
 	var mu sync.Mutex

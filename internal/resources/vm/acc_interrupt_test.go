@@ -136,9 +136,7 @@ func heals(t *testing.T, target *acctest.Target, workspace *cli.Workspace, name 
 	if one := target.One(t, name); one.VMID != vmidOf(acctest.Resource(t, workspace, address)) {
 		t.Errorf("PVE has VM %d, the state another", one.VMID)
 	}
-	if changes, output, err := workspace.Plan(context.Background()); err != nil || changes {
-		t.Errorf("the plan is not empty: %v\n%s", err, output)
-	}
+	acctest.EmptyPlan(t, workspace)
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 	onlyTemplatesLeft(t, target)
 }

@@ -109,10 +109,7 @@ func bystander(t *testing.T, target *acctest.Target) (vmid int, check func()) {
 // TestAccVM_killedInCreate kills the provider after every change that a create
 // makes. One VM is there in the end, or the run has said which are.
 func TestAccVM_killedInCreate(t *testing.T) {
-	if testing.Short() {
-		t.Skip("creates a VM for every change that a create makes")
-	}
-	t.Parallel()
+	acctest.Long(t, "creates a VM for every change that a create makes")
 	target := acctest.New(t, pvelab.Options{Speed: fast})
 	facts := target.Facts(t)
 	stranger, check := bystander(t, target)
@@ -136,10 +133,7 @@ func TestAccVM_killedInCreate(t *testing.T) {
 // TestAccVM_killedElsewhere kills the provider after every change of a create whose clone is
 // made beside its template, and migrated.
 func TestAccVM_killedElsewhere(t *testing.T) {
-	if testing.Short() {
-		t.Skip("creates a VM for every change that a create makes")
-	}
-	t.Parallel()
+	acctest.Long(t, "creates a VM for every change that a create makes")
 	target := acctest.OnlyLab(t, "it takes a template on a storage that is not shared", pvelab.Options{Speed: fast})
 	target.Template = 9001
 	stranger, check := bystander(t, target)
@@ -226,10 +220,7 @@ func finishedButUnsaved(t *testing.T, target *acctest.Target, workspace *cli.Wor
 // TestAccVM_killedInUpdate kills the provider after every change that is made by an
 // update that grows a disk, changes the processors and restarts the VM.
 func TestAccVM_killedInUpdate(t *testing.T) {
-	if testing.Short() {
-		t.Skip("updates a VM for every change that an update makes")
-	}
-	t.Parallel()
+	acctest.Long(t, "updates a VM for every change that an update makes")
 	target := acctest.New(t, pvelab.Options{Speed: fast})
 	facts := target.Facts(t)
 	stranger, check := bystander(t, target)
@@ -264,10 +255,7 @@ func TestAccVM_killedInUpdate(t *testing.T) {
 // TestAccVM_killedInDelete kills the provider after every change in the
 // destruction of a running VM.
 func TestAccVM_killedInDelete(t *testing.T) {
-	if testing.Short() {
-		t.Skip("destroys a VM for every change that a destroy makes")
-	}
-	t.Parallel()
+	acctest.Long(t, "destroys a VM for every change that a destroy makes")
 	target := acctest.New(t, pvelab.Options{Speed: fast})
 	facts := target.Facts(t)
 	stranger, check := bystander(t, target)

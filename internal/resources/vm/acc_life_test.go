@@ -12,14 +12,6 @@ import (
 	"terraform-provider-proxmox/internal/acctest/cli"
 )
 
-// emptyPlan wants nothing to do.
-func emptyPlan(t *testing.T, workspace *cli.Workspace) {
-	t.Helper()
-	if changes, output, err := workspace.Plan(context.Background()); err != nil || changes {
-		t.Errorf("the plan is not empty: %v\n%s", err, output)
-	}
-}
-
 // apply applies another configuration.
 func apply(t *testing.T, workspace *cli.Workspace, config string) (output string) {
 	t.Helper()
@@ -58,7 +50,7 @@ func TestAccVM_unknownDisks(t *testing.T) {
 	acctest.Must(t, target.Hand.Configure(ctx, vmid, byhand.Params{"virtio7": storage + "1"}))
 	acctest.Must(t, target.Hand.Configure(ctx, vmid, byhand.Params{"virtio7": nil}))
 	before := volumes(t, target)
-	emptyPlan(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 
 	refuses(t, workspace, destroyArgs, "scsi5="+storage, "unused0="+storage, "unknown_disks")
 	refuses(t, workspace, append(applyArgs, "-replace="+address), "scsi5="+storage, "unused0="+storage)
@@ -133,7 +125,7 @@ func TestAccVM_power(t *testing.T) {
 		if got := acctest.Resource(t, workspace, address).Values["status"]; got != want {
 			t.Errorf("status is %v, not %s", got, want)
 		}
-		emptyPlan(t, workspace)
+		acctest.EmptyPlan(t, workspace)
 	}
 	apply(t, workspace, config(`power = "paused"`))
 	status("paused")
@@ -147,7 +139,7 @@ func TestAccVM_power(t *testing.T) {
 	status("stopped")
 	apply(t, workspace, config(`power = "running"`))
 	target.PowerByHand(t, "acc-power", "stop")
-	emptyPlan(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 	apply(t, workspace, config("power = \"running\"\nenforce_power = true"))
 	status("running")
 	target.PowerByHand(t, "acc-power", "stop")
@@ -203,7 +195,7 @@ func TestAccVM_cloudInit(t *testing.T) {
 	if vm.Values["status"] != "running" || vm.Values["provisioned"] != true || vmidOf(vm) != target.First || vm.Values["addresses_stale"] != false {
 		t.Errorf("VM %d: status %v, provisioned %v", vmidOf(vm), vm.Values["status"], vm.Values["provisioned"])
 	}
-	emptyPlan(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 	acctest.MustRun(t, workspace, destroyArgs...)
 
 	for vmid := target.First; vmid < target.First+3; vmid++ {

@@ -86,9 +86,7 @@ func TestAccVM_crowdedStorage(t *testing.T) {
 	for n := range number {
 		target.One(t, fmt.Sprintf("acc-many-%d", n))
 	}
-	if changes, output, err := workspace.Plan(context.Background()); err != nil || changes {
-		t.Errorf("the plan is not empty: %v\n%s", err, output)
-	}
+	acctest.EmptyPlan(t, workspace)
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 	onlyTemplatesLeft(t, target)
 }

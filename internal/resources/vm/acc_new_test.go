@@ -47,7 +47,7 @@ func TestAccVM_new(t *testing.T) {
 	count := counted(t, target, workspace, "apply", "create.plan")
 	waits := count.Requests["POST /nodes/{node}/qemu/{vmid}/agent/ping"]
 	within(t, "create from an image", count.BesidesPolls()-waits, 11, count)
-	emptyPlan(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 	vm := acctest.Resource(t, workspace, address)
 	if vm.Values["status"] != "running" || vm.Values["provisioned"] != true || vm.Values["template"] != nil {
 		t.Errorf("it is %v, finished %v, of template %v", vm.Values["status"], vm.Values["provisioned"], vm.Values["template"])
@@ -56,9 +56,9 @@ func TestAccVM_new(t *testing.T) {
 	// PVE does not say what the disk was made from.
 	acctest.MustRun(t, workspace, "state", "rm", address)
 	acctest.MustRun(t, workspace, "import", address, fmt.Sprint(vmidOf(vm)))
-	emptyPlan(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 	said(t, apply(t, workspace, built(t, target, "acc-new", `tags = ["a"]`)), "1 changed")
-	emptyPlan(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 	acctest.MustRun(t, workspace, destroyArgs...)
 	accounted(t, target)
 }
@@ -95,7 +95,7 @@ resource "proxmox_vm" "test" {
 	said(t, output, "scsi0 is larger than configured", "configure at least size_gib = 0.0078125")
 	accounted(t, target)
 	said(t, apply(t, workspace, config(16)), "1 added")
-	emptyPlan(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 	acctest.MustRun(t, workspace, destroyArgs...)
 	accounted(t, target)
 }
@@ -105,10 +105,7 @@ const createPath = "/nodes/[^/]+/qemu"
 // TestAccVM_newKilled kills the provider after every change that a creation without a
 // template makes: one VM is there in the end, and no volume that is nobody's.
 func TestAccVM_newKilled(t *testing.T) {
-	if testing.Short() {
-		t.Skip("creates a VM for every change that a create makes")
-	}
-	t.Parallel()
+	acctest.Long(t, "creates a VM for every change that a create makes")
 	target := acctest.New(t, pvelab.Options{Speed: fast})
 	stranger, check := bystander(t, target)
 	calls, more := 0, true
@@ -141,7 +138,7 @@ func TestAccVM_newFaults(t *testing.T) {
 			if one := target.One(t, "acc-new-fault"); one.VMID != vmidOf(vm) {
 				t.Errorf("the state names VM %d, PVE has %d", vmidOf(vm), one.VMID)
 			}
-			emptyPlan(t, workspace)
+			acctest.EmptyPlan(t, workspace)
 			acctest.MustRun(t, workspace, destroyArgs...)
 			accounted(t, target)
 		})
@@ -151,10 +148,7 @@ func TestAccVM_newFaults(t *testing.T) {
 // TestAccVM_diskFromImageKilled adds a disk to a VM, and kills the provider at each change:
 // the disk is there once, or not at all.
 func TestAccVM_diskFromImageKilled(t *testing.T) {
-	if testing.Short() {
-		t.Skip("updates a VM for every change that an update makes")
-	}
-	t.Parallel()
+	acctest.Long(t, "updates a VM for every change that an update makes")
 	target := acctest.New(t)
 	facts := target.Facts(t)
 	source := "local:import/debian-13-genericcloud-amd64.qcow2"
@@ -174,7 +168,7 @@ func TestAccVM_diskFromImageKilled(t *testing.T) {
 			t.Logf("killed after each of %d changes", skip)
 		}
 		acctest.MustRun(t, workspace, applyArgs...)
-		emptyPlan(t, workspace)
+		acctest.EmptyPlan(t, workspace)
 		if after := volumes(t, target); len(after) != before+1 {
 			t.Errorf("call %d: the volumes are %v", skip, after)
 		}

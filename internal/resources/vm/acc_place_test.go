@@ -37,7 +37,7 @@ func TestAccVM_movedAllowed(t *testing.T) {
 	workspace, vm := applied(t, target, config(`allowed_nodes = ["pve1", "pve2"]`))
 	vmid := vmidOf(vm)
 	move(t, target, vmid, two)
-	emptyPlan(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 	move(t, target, vmid, three)
 	output := acctest.MustRun(t, workspace, applyArgs...)
 	said(t, output, fmt.Sprintf("is migrated from %s to %s", three, one), "goes on running", "0 destroyed")
@@ -51,7 +51,7 @@ func TestAccVM_movedAllowed(t *testing.T) {
 	if status, err := target.Hand.Status(ctx, vmid); err != nil || status != "running" {
 		t.Errorf("the VM is %s (%v)", status, err)
 	}
-	emptyPlan(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 
 	acctest.Must(t, workspace.Write(config(`node = "pve9"`)))
 	planFails(t, workspace, "no node pve9")
@@ -93,7 +93,7 @@ func TestAccVM_templateElsewhere(t *testing.T) {
 	if node, err := target.Hand.Node(t.Context(), target.One(t, "acc-elsewhere").VMID); err != nil || node != "pve2" {
 		t.Errorf("the VM is on %s (%v)", node, err)
 	}
-	emptyPlan(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 	acctest.MustRun(t, workspace, destroyArgs...)
 }
 
@@ -114,7 +114,7 @@ func TestAccVM_linkedClone(t *testing.T) {
 	if disk := real[facts.BootDisk]; !strings.Contains(disk, fmt.Sprintf("/base-%d-disk-", target.Template)) || !strings.Contains(disk, fmt.Sprintf("vm-%d-disk-", vmidOf(vm))) {
 		t.Errorf("%s is %s", facts.BootDisk, disk)
 	}
-	emptyPlan(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 	acctest.MustRun(t, workspace, destroyArgs...)
 	accounted(t, target)
 	if _, err := target.Hand.Config(context.Background(), target.Template); err != nil {
@@ -218,7 +218,7 @@ func TestAccVM_adopt(t *testing.T) {
 	if status, err := target.Hand.Status(ctx, vmid); err != nil || status != "running" || vm.Values["marked"] != true {
 		t.Errorf("the VM is %s (%v), marked %v", status, err, vm.Values["marked"])
 	}
-	emptyPlan(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 	refuses(t, workspace, []string{"import", "proxmox_vm.other", fmt.Sprintf("adopt:%d", vmid)}, "")
 	acctest.MustRun(t, workspace, destroyArgs...)
 	onlyTemplatesLeft(t, target)
@@ -242,7 +242,7 @@ func TestAccVM_restoreMarker(t *testing.T) {
 	if line := strings.TrimSpace(original["description"]); !strings.HasSuffix(config["description"], line) || config["tags"] != "x" {
 		t.Errorf("the description is %q, the tags are %q; the marker was %q", config["description"], config["tags"], line)
 	}
-	emptyPlan(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 	acctest.MustRun(t, workspace, destroyArgs...)
 }
 

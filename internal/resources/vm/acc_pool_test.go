@@ -137,7 +137,7 @@ resource "proxmox_pool" "web" {
   name = %q
 }
 `, pool))
-	emptyPlan(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 	if in, err := target.Hand.Pool(context.Background(), vmidOf(vm)); err != nil || in != pool {
 		t.Errorf("the VM is in the pool %q: %v", in, err)
 	}

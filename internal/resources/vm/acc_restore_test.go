@@ -53,8 +53,8 @@ func TestAccVM_restore(t *testing.T) {
 		backup := backedUp(t, target, vmidOf(vm))
 
 		copied, restoredVM := applied(t, target, restored(target, "acc-copy", backup, ""))
-		emptyPlan(t, copied)
-		emptyPlan(t, original)
+		acctest.EmptyPlan(t, copied)
+		acctest.EmptyPlan(t, original)
 		for _, name := range []string{"vmid", "uid"} {
 			if restoredVM.Values[name] == vm.Values[name] {
 				t.Errorf("both have the %s %v", name, vm.Values[name])
@@ -76,12 +76,12 @@ func TestAccVM_restore(t *testing.T) {
 		acctest.Must(t, imported.Write(restored(target, "acc-copy", backup, "")))
 		acctest.MustRun(t, imported, "import", address, fmt.Sprint(vmidOf(restoredVM)))
 		said(t, apply(t, imported, restored(target, "acc-copy", backup, "")), "1 changed", "0 destroyed")
-		emptyPlan(t, imported)
+		acctest.EmptyPlan(t, imported)
 
 		// What it was made from is no matter any more, and neither is a template beside it.
 		apply(t, copied, strings.Replace(restored(target, "acc-copy", backup, ""), "restore_from", "# ", 1))
 		said(t, apply(t, copied, restored(target, "acc-copy", backup, fmt.Sprintf("template = %d", target.Template))), "0 destroyed")
-		emptyPlan(t, copied)
+		acctest.EmptyPlan(t, copied)
 
 		// Another backup makes another VM.
 		said(t, apply(t, copied, restored(target, "acc-copy", backedUp(t, target, vmidOf(restoredVM)), "")), "1 added", "1 destroyed")
@@ -94,10 +94,7 @@ func TestAccVM_restore(t *testing.T) {
 // TestAccVM_restoreKilled kills the provider after every single call of a creation from a
 // backup: one VM is there in the end, and the original is left alone.
 func TestAccVM_restoreKilled(t *testing.T) {
-	if testing.Short() {
-		t.Skip("creates a VM for every call that a create makes")
-	}
-	t.Parallel()
+	acctest.Long(t, "creates a VM for every call that a create makes")
 	target := acctest.OnlyLab(t, noBackups, pvelab.Options{Speed: fast})
 	stranger, check := bystander(t, target)
 	backup := backedUp(t, target, stranger)

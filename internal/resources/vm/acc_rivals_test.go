@@ -57,7 +57,7 @@ func TestAccVM_silentAgent(t *testing.T) {
 	if addresses() != known || acctest.Resource(t, workspace, address).Values["addresses_stale"] != true {
 		t.Errorf("the addresses were %s and are %s, stale: %v", known, addresses(), acctest.Resource(t, workspace, address).Values["addresses_stale"])
 	}
-	emptyPlan(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 	count = counted(t, target, workspace, destroyArgs...)
 	if asked := count.Requests["GET /nodes/{node}/qemu/{vmid}/agent/network-get-interfaces"]; asked > 1 {
 		t.Errorf("the agent was asked %d times by a destroy", asked)
@@ -84,11 +84,11 @@ func TestAccVM_changedWhileRunning(t *testing.T) {
 		if got := fmt.Sprint(acctest.Resource(t, workspace, address).Values["reboot_required"]); got != want {
 			t.Errorf("waiting is %s, want %s", got, want)
 		}
-		emptyPlan(t, workspace)
+		acctest.EmptyPlan(t, workspace)
 	}
 
 	acctest.Must(t, workspace.Write(strings.Replace(config(5, "tags = [\"b\", \"a\"]\ncpu = { cores = 1 }"), `net1 = { bridge = "vmbr1" }, net0 = {}`, `net0 = {}, net1 = { bridge = "vmbr1" }`, 1)))
-	emptyPlan(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 	output := apply(t, workspace, config(6, "tags = [\"c\"]\ncpu = { cores = 1 }"))
 	said(t, output, "10.0.0.6/24", "1 changed", "0 destroyed")
 	waits("[]")
@@ -141,7 +141,7 @@ func TestAccVM_unreadable(t *testing.T) {
 	acctest.Must(t, workspace.Write(strings.ReplaceAll(config, providerSecret(target), providerSecret(unseeing))))
 	planFails(t, workspace, "VM.Audit", fmt.Sprint(vmidOf(vm)))
 	acctest.Must(t, workspace.Write(config))
-	emptyPlan(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 	acctest.MustRun(t, workspace, destroyArgs...)
 }
 
@@ -166,7 +166,7 @@ func TestAccVM_on84(t *testing.T) {
 	if vm.Values["status"] != "running" || vm.Values["provisioned"] != true || vm.Values["addresses_stale"] != false {
 		t.Errorf("status %v, provisioned %v, stale %v", vm.Values["status"], vm.Values["provisioned"], vm.Values["addresses_stale"])
 	}
-	emptyPlan(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 	acctest.Must(t, target.Hand.Call(ctx, http.MethodPost, "/cluster/ha/groups", byhand.Params{"group": "first", "nodes": "pve1"}, nil))
 	acctest.Must(t, target.Hand.Call(ctx, http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": fmt.Sprintf("vm:%d", vmidOf(vm)), "group": "first"}, nil))
 	eventually(t, "HA sees the VM", func() bool {

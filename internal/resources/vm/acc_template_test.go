@@ -56,13 +56,13 @@ resource "proxmox_vm" "test" {
 }
 `
 		workspace, made := applied(t, target, golden(t, target, "acc-template", "")+vm)
-		emptyPlan(t, workspace)
+		acctest.EmptyPlan(t, workspace)
 		template := acctest.Resource(t, workspace, templateAddress)
 		if made.Values["status"] != "running" || made.Values["template"] != template.Values["vmid"] {
 			t.Errorf("the VM is %v, of template %v", made.Values["status"], made.Values["template"])
 		}
 		said(t, apply(t, workspace, golden(t, target, "acc-template", `tags = ["a"]`)+vm), "1 changed")
-		emptyPlan(t, workspace)
+		acctest.EmptyPlan(t, workspace)
 		acctest.MustRun(t, workspace, destroyArgs...)
 		accounted(t, target)
 	}, pvelab.Options{Speed: fast})
@@ -71,10 +71,7 @@ resource "proxmox_vm" "test" {
 // TestAccTemplate_killed kills the provider after every change that a creation makes: one
 // template is there in the end.
 func TestAccTemplate_killed(t *testing.T) {
-	if testing.Short() {
-		t.Skip("creates a template for every change that a create makes")
-	}
-	t.Parallel()
+	acctest.Long(t, "creates a template for every change that a create makes")
 	target := acctest.New(t, pvelab.Options{Speed: fast})
 	ctx := context.Background()
 	for skip, more := 0, true; more; skip++ {
@@ -100,7 +97,7 @@ func TestAccTemplate_killed(t *testing.T) {
 		if one := target.One(t, name).VMID; one != vmidOf(acctest.Resource(t, workspace, templateAddress)) {
 			t.Errorf("PVE has template %d, the state another", one)
 		}
-		emptyPlan(t, workspace)
+		acctest.EmptyPlan(t, workspace)
 		acctest.MustRun(t, workspace, destroyArgs...)
 		accounted(t, target)
 	}

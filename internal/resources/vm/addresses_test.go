@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
 // TestAddressesAfterAnApply: those in the state are the ones that the VM has then: by
@@ -28,7 +30,7 @@ func TestAddressesAfterAnApply(t *testing.T) {
 			t.Parallel()
 			d := newDevice(t, "9.2")
 			for _, address := range []string{"10.0.0.5", "10.0.0.6"} {
-				must(t, d.settles(t, config(given(address))))
+				protocol.Must(t, d.settles(t, config(given(address))))
 				want := "[" + address + "]"
 				if name == "the agent" {
 					want = "[10.0.0.5]"
@@ -47,7 +49,7 @@ func TestLateLease(t *testing.T) {
 	d := newDevice(t, "9.2")
 	d.lab.Faults().LateLeases(1500 * time.Second) // 1.5 s of the test's.
 	given := config(block{"power": nil, "agent": block{"enabled": true}, "wait_for": "addresses", "timeouts": block{"create": "1m"}, "cloud_init": block{"interfaces": block{"net0": block{"ipv4": block{"method": "dhcp"}}}}})
-	must(t, d.settles(t, given))
+	protocol.Must(t, d.settles(t, given))
 	if has := fmt.Sprint(d.State.At(t, "addresses", "net0")["ipv4"]); has == "[]" || d.State["addresses_stale"] != false {
 		t.Errorf("the state has %s, stale %v", has, d.State["addresses_stale"])
 	}

@@ -5,6 +5,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
 // TestHostDevice passes a disk of the node through, changes its options, imports it and takes
@@ -16,7 +17,7 @@ func TestHostDevice(t *testing.T) {
 	want := func(disk string) {
 		t.Helper()
 		real, err := d.lab.Hand.Config(t.Context(), 20000)
-		must(t, err)
+		protocol.Must(t, err)
 		if real["scsi1"] != disk || real["unused0"] != "" {
 			t.Errorf("scsi1 is not %q: %v", disk, real)
 		}
@@ -66,8 +67,8 @@ func TestHostDeviceOfRoot(t *testing.T) {
 	d := newDevice(t, "9.2")
 	d.apply(t, config(nil))
 	root, err := byhand.Login(t.Context(), d.lab.URL(), "root@pam", d.lab.RootPassword(), d.lab.CAPEM())
-	must(t, err)
-	must(t, root.Configure(t.Context(), 20000, byhand.Params{"scsi1": "/dev/sdb"}))
+	protocol.Must(t, err)
+	protocol.Must(t, root.Configure(t.Context(), 20000, byhand.Params{"scsi1": "/dev/sdb"}))
 	d.apply(t, config(block{"disks": block{"scsi1": block{"host_device": "/dev/sdb"}}}))
 	d.refused(t, config(block{"disks": block{"scsi1": block{"backup": false}}}), "scsi1 is a device of the node")
 }

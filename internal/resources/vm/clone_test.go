@@ -7,14 +7,15 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/labtest"
+	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
 // template makes a template on pve1 by hand.
 func (d *device) template(t *testing.T, vmid int, settings byhand.Params) {
 	t.Helper()
 	settings["name"] = "template"
-	must(t, d.lab.Hand.CreateVM(t.Context(), "pve1", vmid, settings))
-	must(t, d.lab.Hand.Task(t.Context(), "POST", fmt.Sprintf("/nodes/pve1/qemu/%d/template", vmid), nil))
+	protocol.Must(t, d.lab.Hand.CreateVM(t.Context(), "pve1", vmid, settings))
+	protocol.Must(t, d.lab.Hand.Task(t.Context(), "POST", fmt.Sprintf("/nodes/pve1/qemu/%d/template", vmid), nil))
 }
 
 // TestLinkedClone: a linked clone stands on its template, which cannot go meanwhile, and
@@ -46,7 +47,7 @@ func testLinkedClone(t *testing.T, d *device) {
 	if disk := d.real(t)["scsi0"]; !strings.HasPrefix(disk, "local-lvm:vm-20000-disk-") {
 		t.Errorf("scsi0 has moved to %s", disk)
 	}
-	must(t, d.lab.Hand.Destroy(t.Context(), 9000))
+	protocol.Must(t, d.lab.Hand.Destroy(t.Context(), 9000))
 }
 
 // TestLinkedCloneStays: what stands on a disk of its node moves to no other, and is not
@@ -68,7 +69,7 @@ func TestLinkedCloneStays(t *testing.T) {
 func TestNoLinkedClone(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
-	must(t, d.lab.Hand.Call(t.Context(), "POST", "/storage", byhand.Params{"storage": "thick", "type": "lvm", "vgname": "data", "content": "images"}, nil))
+	protocol.Must(t, d.lab.Hand.Call(t.Context(), "POST", "/storage", byhand.Params{"storage": "thick", "type": "lvm", "vgname": "data", "content": "images"}, nil))
 	d.template(t, 9500, byhand.Params{"scsi0": "thick:1"})
 	d.refused(t, config(block{"template": 9500, "linked_clone": true}), "Template 9500 has no linked clones", "scsi0 is thick:vm-9500-disk-0")
 	d.apply(t, config(block{"template": 9500}))
@@ -152,7 +153,7 @@ func (d *device) moreStorages(t *testing.T) {
 		{"storage": "more-files", "type": "dir", "path": "/more", "nodes": "pve2"},
 	} {
 		storage["content"] = "images"
-		must(t, d.lab.Hand.Call(t.Context(), "POST", "/storage", storage, nil))
+		protocol.Must(t, d.lab.Hand.Call(t.Context(), "POST", "/storage", storage, nil))
 	}
 }
 

@@ -13,7 +13,7 @@ func TestDataSource(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	d.apply(t, config(block{"memory": block{"mib": 1024}}))
-	must(t, d.lab.Hand.CreateVM(t.Context(), "pve2", 300, byhand.Params{"name": "theirs", "net0": "virtio=BC:24:11:00:00:09,bridge=vmbr1", "cicustom": "user=local:snippets/a.yaml"}))
+	protocol.Must(t, d.lab.Hand.CreateVM(t.Context(), "pve2", 300, byhand.Params{"name": "theirs", "net0": "virtio=BC:24:11:00:00:09,bridge=vmbr1", "cicustom": "user=local:snippets/a.yaml"}))
 	d.lab.NextRun(t)
 	read := func(by block) protocol.Object {
 		state, said := d.lab.ReadDataSource(t, "proxmox_vm", by)
@@ -41,7 +41,7 @@ func TestDataSourceRefused(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	for _, node := range []int{300, 301} {
-		must(t, d.lab.Hand.CreateVM(t.Context(), "pve1", node, byhand.Params{"name": "twin"}))
+		protocol.Must(t, d.lab.Hand.CreateVM(t.Context(), "pve1", node, byhand.Params{"name": "twin"}))
 	}
 	d.lab.NextRun(t)
 	for says, by := range map[string]block{

@@ -338,15 +338,8 @@ func TestRootOnly(t *testing.T) {
 func TestConfiguredStandsInPVE(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
-	must(t, d.lab.Hand.CreateVM(context.Background(), "pve1", 9500, byhand.Params{"name": "bare", "scsi0": "local-lvm:1", "boot": "order=scsi0"}))
-	must(t, d.lab.Hand.Call(t.Context(), "POST", "/nodes/pve1/qemu/9500/template", nil, nil))
+	protocol.Must(t, d.lab.Hand.CreateVM(context.Background(), "pve1", 9500, byhand.Params{"name": "bare", "scsi0": "local-lvm:1", "boot": "order=scsi0"}))
+	protocol.Must(t, d.lab.Hand.Call(t.Context(), "POST", "/nodes/pve1/qemu/9500/template", nil, nil))
 	d.apply(t, config(block{"template": 9500, "cpu": block{"cores": 1}, "tablet": true, "on_boot": false, "disks": block{"scsi0": block{"backup": true}}}))
 	d.has(t, map[string]string{"cores": "1", "tablet": "1", "onboot": "0", "sockets": "", "scsi0": "local-lvm:vm-20000-disk-0,backup=1,size=1G"})
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -27,8 +27,8 @@ func TestHAAndReplication(t *testing.T) {
 		read.At(t, "ha").Want(t, protocol.Object{"state": "started", "max_restart": 3.0, "max_relocate": 1.0})
 		read.At(t, "replication", "pve2").Want(t, protocol.Object{"schedule": "*/5", "enabled": true, "comment": nil})
 
-		must(t, d.lab.Hand.Call(t.Context(), http.MethodPut, "/cluster/ha/resources/vm:20000", byhand.Params{"max_restart": 7}, nil))
-		must(t, d.lab.Hand.Call(t.Context(), http.MethodPut, "/cluster/replication/20000-0", byhand.Params{"schedule": "*/30"}, nil))
+		protocol.Must(t, d.lab.Hand.Call(t.Context(), http.MethodPut, "/cluster/ha/resources/vm:20000", byhand.Params{"max_restart": 7}, nil))
+		protocol.Must(t, d.lab.Hand.Call(t.Context(), http.MethodPut, "/cluster/replication/20000-0", byhand.Params{"schedule": "*/30"}, nil))
 		d.lab.NextRun(t)
 		if said := d.Refresh(t); len(said) != 0 {
 			t.Fatal(said)
@@ -58,7 +58,7 @@ func TestHAAndReplication(t *testing.T) {
 func TestHAGroup(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "8.4")
-	must(t, d.lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/ha/groups", byhand.Params{"group": "second", "nodes": "pve1,pve2:2"}, nil))
+	protocol.Must(t, d.lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/ha/groups", byhand.Params{"group": "second", "nodes": "pve1,pve2:2"}, nil))
 	with := func(ha any) block {
 		return config(block{"node": "pve1", "allowed_nodes": []any{"pve1", "pve2"}, "storage": "shared-nfs", "power": nil, "ha": ha})
 	}
@@ -72,7 +72,7 @@ func TestHAGroup(t *testing.T) {
 	var resource struct {
 		Group string `json:"group"`
 	}
-	must(t, d.lab.Hand.Call(t.Context(), http.MethodGet, "/cluster/ha/resources/vm:20000", nil, &resource))
+	protocol.Must(t, d.lab.Hand.Call(t.Context(), http.MethodGet, "/cluster/ha/resources/vm:20000", nil, &resource))
 	if resource.Group != "second" {
 		t.Errorf("its group is %q", resource.Group)
 	}

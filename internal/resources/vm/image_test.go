@@ -25,7 +25,7 @@ func addressed(address string) block {
 // it to come up with an address.
 func (d *device) reboots(t *testing.T, address string) {
 	t.Helper()
-	must(t, d.lab.Hand.Power(t.Context(), 20000, "reset"))
+	protocol.Must(t, d.lab.Hand.Power(t.Context(), 20000, "reset"))
 	d.awaitBoot(t)
 	var answer struct {
 		Result []struct {
@@ -34,7 +34,7 @@ func (d *device) reboots(t *testing.T, address string) {
 			} `json:"ip-addresses"`
 		} `json:"result"`
 	}
-	must(t, d.lab.Hand.Call(t.Context(), "GET", "/nodes/pve1/qemu/20000/agent/network-get-interfaces", nil, &answer))
+	protocol.Must(t, d.lab.Hand.Call(t.Context(), "GET", "/nodes/pve1/qemu/20000/agent/network-get-interfaces", nil, &answer))
 	if !strings.Contains(fmt.Sprint(answer), address) {
 		t.Errorf("the guest has %v, not %s", answer.Result, address)
 	}
@@ -105,16 +105,16 @@ func TestCloudInitWithoutThePrivilege(t *testing.T) {
 	d := newDevice(t, "9.2")
 	d.apply(t, addressed("10.0.0.5"))
 	hand := d.lab.Hand
-	must(t, hand.Call(t.Context(), "POST", "/access/roles", byhand.Params{
+	protocol.Must(t, hand.Call(t.Context(), "POST", "/access/roles", byhand.Params{
 		"roleid": "Frugal", "privs": "VM.Audit,VM.Allocate,VM.Config.Options,VM.Config.Network,VM.GuestAgent.Audit,SDN.Use",
 	}, nil))
-	must(t, hand.Call(t.Context(), "POST", "/access/users", byhand.Params{"userid": "frugal@pve"}, nil))
-	must(t, hand.Call(t.Context(), "PUT", "/access/acl", byhand.Params{"path": "/", "users": "frugal@pve", "roles": "Frugal"}, nil))
+	protocol.Must(t, hand.Call(t.Context(), "POST", "/access/users", byhand.Params{"userid": "frugal@pve"}, nil))
+	protocol.Must(t, hand.Call(t.Context(), "PUT", "/access/acl", byhand.Params{"path": "/", "users": "frugal@pve", "roles": "Frugal"}, nil))
 	var token struct {
 		ID    string `json:"full-tokenid"`
 		Value string `json:"value"`
 	}
-	must(t, hand.Call(t.Context(), "POST", "/access/users/frugal@pve/token/ci", byhand.Params{"privsep": 0}, &token))
+	protocol.Must(t, hand.Call(t.Context(), "POST", "/access/users/frugal@pve/token/ci", byhand.Params{"privsep": 0}, &token))
 	frugal := protocol.New(t, provider.New("test")())
 	if diagnostics := frugal.Configure(t, block{
 		"endpoint": d.lab.URL(), "ca_pem": string(d.lab.CAPEM()), "token_id": token.ID, "token_secret": token.Value, "vmid_range": idRange["vmid_range"],

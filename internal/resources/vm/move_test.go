@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -23,13 +24,13 @@ func TestSeedMovesAlong(t *testing.T) {
 	d.apply(t, at("pve1"))
 	volid, slot := d.image(t), d.State.At(t, "seed")["slot"].(string)
 
-	must(t, d.lab.Hand.UploadImage(t.Context(), "pve1", "seeds:iso/other.iso", []byte("x")))
-	must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"ide3": "seeds:iso/other.iso,media=cdrom"}))
+	protocol.Must(t, d.lab.Hand.UploadImage(t.Context(), "pve1", "seeds:iso/other.iso", []byte("x")))
+	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"ide3": "seeds:iso/other.iso,media=cdrom"}))
 	if diagnostics := d.Refresh(t).Errors(); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
 	}
 	d.refused(t, at("pve2"), "cannot move from pve1 to pve2", "seeds:iso/other.iso, which have to be taken out first")
-	must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"revert": "ide3"}))
+	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"revert": "ide3"}))
 
 	plan, diagnostics := d.Plan(t, at("pve2"))
 	if plan == nil || !strings.Contains(diagnostics.String(), "goes on running") || !strings.Contains(diagnostics.String(), "made anew there") {
@@ -45,7 +46,7 @@ func TestSeedMovesAlong(t *testing.T) {
 		t.Errorf("%s is %s", slot, drive)
 	}
 	images, err := d.lab.Hand.Images(t.Context(), "pve2", "seeds")
-	if must(t, err); len(images) != 1 || images[0].VolID != volid {
+	if protocol.Must(t, err); len(images) != 1 || images[0].VolID != volid {
 		t.Errorf("pve2 has %v", images)
 	}
 	wantImages(t, d.lab, "seeds:iso/other.iso") // Nothing is left where it was.
@@ -63,7 +64,7 @@ func TestMoveByHA(t *testing.T) {
 	d := newDevice(t, "9.2")
 	at := func(node string) block { return config(block{"power": nil, "node": node, "storage": "shared-nfs"}) }
 	d.apply(t, at("pve1"))
-	must(t, d.lab.Hand.Call(t.Context(), "POST", "/cluster/ha/resources", byhand.Params{"sid": "vm:20000", "state": "started"}, nil))
+	protocol.Must(t, d.lab.Hand.Call(t.Context(), "POST", "/cluster/ha/resources", byhand.Params{"sid": "vm:20000", "state": "started"}, nil))
 	d.lab.Faults().HangHA(true)
 	release := time.AfterFunc(time.Second, func() { d.lab.Faults().HangHA(false) })
 	defer release.Stop()
@@ -81,14 +82,14 @@ func TestMoveAgainstHA(t *testing.T) {
 	t.Parallel()
 	for version, binds := range map[string]func(d *device, strict int){
 		"9.2": func(d *device, strict int) {
-			must(t, d.lab.Hand.Call(t.Context(), "POST", "/cluster/ha/resources", byhand.Params{"sid": "vm:20000", "state": "started"}, nil))
-			must(t, d.lab.Hand.Call(t.Context(), "POST", "/cluster/ha/rules", byhand.Params{
+			protocol.Must(t, d.lab.Hand.Call(t.Context(), "POST", "/cluster/ha/resources", byhand.Params{"sid": "vm:20000", "state": "started"}, nil))
+			protocol.Must(t, d.lab.Hand.Call(t.Context(), "POST", "/cluster/ha/rules", byhand.Params{
 				"rule": "home", "type": "node-affinity", "resources": "vm:20000", "nodes": "pve1:2", "strict": strict,
 			}, nil))
 		},
 		"8.4": func(d *device, strict int) {
-			must(t, d.lab.Hand.Call(t.Context(), "POST", "/cluster/ha/groups", byhand.Params{"group": "home", "nodes": "pve1:2", "restricted": strict}, nil))
-			must(t, d.lab.Hand.Call(t.Context(), "POST", "/cluster/ha/resources", byhand.Params{"sid": "vm:20000", "state": "started", "group": "home"}, nil))
+			protocol.Must(t, d.lab.Hand.Call(t.Context(), "POST", "/cluster/ha/groups", byhand.Params{"group": "home", "nodes": "pve1:2", "restricted": strict}, nil))
+			protocol.Must(t, d.lab.Hand.Call(t.Context(), "POST", "/cluster/ha/resources", byhand.Params{"sid": "vm:20000", "state": "started", "group": "home"}, nil))
 		},
 	} {
 		for strict := range 2 {
@@ -115,7 +116,7 @@ func TestPowerByHA(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	d.apply(t, config(block{"power": "running"}))
-	must(t, d.lab.Hand.Call(t.Context(), "POST", "/cluster/ha/resources", byhand.Params{"sid": "vm:20000", "state": "started"}, nil))
+	protocol.Must(t, d.lab.Hand.Call(t.Context(), "POST", "/cluster/ha/resources", byhand.Params{"sid": "vm:20000", "state": "started"}, nil))
 	for _, power := range []string{"stopped", "running"} {
 		d.lab.Faults().HangHA(true)
 		release := time.AfterFunc(time.Second, func() { d.lab.Faults().HangHA(false) })

@@ -7,6 +7,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/labtest"
+	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
 const image = "local:import/debian-13-genericcloud-amd64.qcow2" // Its disk has 3 GiB.
@@ -52,8 +53,8 @@ func TestNewFromImage(t *testing.T) {
 func TestNewWindows(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
-	must(t, d.lab.Hand.UploadImage(t.Context(), "pve1", "local:iso/windows.iso", []byte("windows")))
-	must(t, d.lab.Hand.UploadImage(t.Context(), "pve1", "local:iso/virtio.iso", []byte("drivers")))
+	protocol.Must(t, d.lab.Hand.UploadImage(t.Context(), "pve1", "local:iso/windows.iso", []byte("windows")))
+	protocol.Must(t, d.lab.Hand.UploadImage(t.Context(), "pve1", "local:iso/virtio.iso", []byte("drivers")))
 	windows := fresh(block{
 		"storage": "local-lvm", "os_type": "win11", "bios": "ovmf", "machine": block{"type": "q35"}, "scsi_controller": "virtio-scsi-pci",
 		"efi_disk": block{"type": "4m", "pre_enrolled_keys": true}, "tpm": block{"version": "v2.0"},
@@ -158,7 +159,7 @@ func TestNewWithoutSystem(t *testing.T) {
 func TestNewInPool(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
-	must(t, d.lab.Hand.Call(t.Context(), "POST", "/pools", byhand.Params{"poolid": "lab"}, nil))
+	protocol.Must(t, d.lab.Hand.Call(t.Context(), "POST", "/pools", byhand.Params{"poolid": "lab"}, nil))
 	d.apply(t, fresh(block{"pool": "lab", "tags": []any{"a"}, "cdrom": block{"ide2": block{"volume_id": "local:iso/debian-13.1.0-amd64-netinst.iso"}}}))
 	d.has(t, map[string]string{"tags": "a", "boot": "order=ide2"})
 }

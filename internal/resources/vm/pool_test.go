@@ -23,7 +23,7 @@ func TestPoolMoves(t *testing.T) {
 			if params["vms"] == nil {
 				method = http.MethodPost
 			}
-			must(t, d.lab.Hand.Call(t.Context(), method, "/pools", params, nil))
+			protocol.Must(t, d.lab.Hand.Call(t.Context(), method, "/pools", params, nil))
 		}
 		in := func(want string) {
 			t.Helper()
@@ -107,7 +107,7 @@ func TestPoolMoveNeeds(t *testing.T) {
 			t.Parallel()
 			d := newDevice(t, "9.2")
 			for _, pool := range []string{"one", "two"} {
-				must(t, d.lab.Hand.Call(t.Context(), http.MethodPost, "/pools", byhand.Params{"poolid": pool}, nil))
+				protocol.Must(t, d.lab.Hand.Call(t.Context(), http.MethodPost, "/pools", byhand.Params{"poolid": pool}, nil))
 			}
 			d.apply(t, config(block{"pool": "one"}))
 			d.lab.Restrict(t, map[string]string{"/pool/one": test.one, "/pool/two": test.two, "/": "Sys.Audit"})

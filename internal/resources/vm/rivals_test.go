@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
 // row is something to hold, with the tests that do.
@@ -82,13 +84,13 @@ var promises = []row{
 func TestEveryRowIsHeld(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("*_test.go")
-	must(t, err)
+	protocol.Must(t, err)
 	base, err := filepath.Glob(filepath.Join("..", "..", "framework", "guests", "*_test.go"))
-	must(t, err)
+	protocol.Must(t, err)
 	tests := map[string]bool{}
 	for _, name := range append(files, base...) {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.SkipObjectResolution)
-		must(t, err)
+		protocol.Must(t, err)
 		for _, declared := range file.Decls {
 			if function, ok := declared.(*ast.FuncDecl); ok {
 				tests[function.Name.Name] = true

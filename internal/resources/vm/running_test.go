@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
 // TestAttach gives a volume that was detached a slot again, with what is on it.
@@ -43,7 +44,7 @@ func TestPendingOnlyDisks(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	d.apply(t, config(block{"power": nil}))
-	must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"ide1": "local-lvm:1"}))
+	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"ide1": "local-lvm:1"}))
 	if diagnostics := d.Refresh(t); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
 	}
@@ -91,10 +92,10 @@ func TestRestartOfWhatWasStartedByHand(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	d.apply(t, config(block{"reboot": "auto"}))
-	must(t, d.lab.Hand.Power(t.Context(), 20000, "start"))
+	protocol.Must(t, d.lab.Hand.Power(t.Context(), 20000, "start"))
 	d.lab.NextRun(t)
 	d.Refresh(t)
-	must(t, d.settles(t, config(block{"reboot": "auto", "cpu": block{"cores": 3}})))
+	protocol.Must(t, d.settles(t, config(block{"reboot": "auto", "cpu": block{"cores": 3}})))
 	d.Refresh(t)
 	if waits := fmt.Sprint(d.State["reboot_required"]); waits != "[]" || d.State["status"] != "running" {
 		t.Errorf("the VM is %v, and waiting is %s", d.State["status"], waits)
@@ -154,7 +155,7 @@ func TestGrowthOutlivesWhatWaits(t *testing.T) {
 	if again := d.uptimeTask(t); again != started {
 		t.Errorf("the VM was started again: %s, then %s", started, again)
 	}
-	must(t, d.lab.Hand.Power(t.Context(), 20000, "stop"))
+	protocol.Must(t, d.lab.Hand.Power(t.Context(), 20000, "stop"))
 	if diagnostics := d.Refresh(t); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
 	}
@@ -165,7 +166,7 @@ func TestGrowthOutlivesWhatWaits(t *testing.T) {
 	}
 
 	// Where that has happened before: growing it to what it has changes nothing.
-	must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"scsi0": strings.Replace(grown, "size=7G", "size=5G", 1)}))
+	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"scsi0": strings.Replace(grown, "size=7G", "size=5G", 1)}))
 	if diagnostics := d.Refresh(t); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
 	}
@@ -179,7 +180,7 @@ func (d *device) uptimeTask(t *testing.T) string {
 	var tasks []struct {
 		UPID string `json:"upid"`
 	}
-	must(t, d.lab.Hand.Call(t.Context(), "GET", "/nodes/pve1/tasks", byhand.Params{"typefilter": "qmstart"}, &tasks))
+	protocol.Must(t, d.lab.Hand.Call(t.Context(), "GET", "/nodes/pve1/tasks", byhand.Params{"typefilter": "qmstart"}, &tasks))
 	if len(tasks) == 0 {
 		t.Fatal("nothing was started")
 	}
@@ -210,7 +211,7 @@ func TestRefusedChangeIsTakenBack(t *testing.T) {
 		t.Fatalf("got %s", diagnostics)
 	}
 	var pending []map[string]any
-	must(t, d.lab.Hand.Call(t.Context(), "GET", "/nodes/pve1/qemu/20000/pending", nil, &pending))
+	protocol.Must(t, d.lab.Hand.Call(t.Context(), "GET", "/nodes/pve1/qemu/20000/pending", nil, &pending))
 	for _, each := range pending {
 		if each["pending"] != nil || each["delete"] != nil {
 			t.Errorf("still pending: %v", each)

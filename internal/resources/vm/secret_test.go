@@ -45,7 +45,7 @@ func TestSecretsAreKeptNowhere(t *testing.T) {
 		}
 		hidden("refreshed", d.State)
 	}
-	must(t, d.lab.Hand.Configure(t.Context(), 20000, map[string]any{"description": ""}))
+	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20000, map[string]any{"description": ""}))
 	if said := d.try(t, secret(3, nil)); len(said.Errors()) == 0 {
 		t.Error("a guest without a marker was changed")
 	}

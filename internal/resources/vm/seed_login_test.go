@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
 const publicKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJvTMTGwmHcyJPmcUbnWeYn7NcGVRmVOSeXCLyZAfKXy me@example"
@@ -28,7 +30,7 @@ func TestSeedLogin(t *testing.T) {
 	first, instance := d.image(t), d.State.At(t, "seed")["instance_id"]
 
 	// One that is lost is made again, to the byte.
-	must(t, d.lab.Hand.DeleteImage(t.Context(), "pve1", first))
+	protocol.Must(t, d.lab.Hand.DeleteImage(t.Context(), "pve1", first))
 	d.Refresh(t)
 	d.apply(t, login(password, 1, nil))
 	if again := d.image(t); again != first || d.State.At(t, "seed")["instance_id"] != instance {

@@ -32,7 +32,7 @@ func (d *device) image(t *testing.T) string {
 func wantImages(t *testing.T, lab *protocol.Lab, want ...string) {
 	t.Helper()
 	images, err := lab.Hand.Images(t.Context(), "pve1", "seeds")
-	must(t, err)
+	protocol.Must(t, err)
 	var found []string
 	for _, each := range images {
 		found = append(found, each.VolID)
@@ -83,16 +83,16 @@ func TestSeedOfAVMThatIsGone(t *testing.T) {
 	}{
 		"destroyed": {kept: true},
 		"destroyed, and its image deleted": {after: func(t *testing.T, d *device, volid string) {
-			must(t, d.lab.Hand.DeleteImage(t.Context(), "pve1", volid))
+			protocol.Must(t, d.lab.Hand.DeleteImage(t.Context(), "pve1", volid))
 		}},
 		"its id is another's": {kept: true, after: func(t *testing.T, d *device, _ string) {
-			must(t, d.lab.Hand.CreateVM(t.Context(), "pve1", 20000, byhand.Params{"memory": "64"}))
+			protocol.Must(t, d.lab.Hand.CreateVM(t.Context(), "pve1", 20000, byhand.Params{"memory": "64"}))
 		}},
 		"its image is with the one that has its id": {left: true, after: func(t *testing.T, d *device, volid string) {
-			must(t, d.lab.Hand.CreateVM(t.Context(), "pve1", 20000, byhand.Params{"ide2": volid + ",media=cdrom"}))
+			protocol.Must(t, d.lab.Hand.CreateVM(t.Context(), "pve1", 20000, byhand.Params{"ide2": volid + ",media=cdrom"}))
 		}},
 		"a copy of it has the image": {kept: true, refuses: "VM 300", left: true, after: func(t *testing.T, d *device, volid string) {
-			must(t, d.lab.Hand.CreateVM(t.Context(), "pve1", 300, byhand.Params{"ide0": volid + ",media=cdrom"}))
+			protocol.Must(t, d.lab.Hand.CreateVM(t.Context(), "pve1", 300, byhand.Params{"ide0": volid + ",media=cdrom"}))
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -101,7 +101,7 @@ func TestSeedOfAVMThatIsGone(t *testing.T) {
 			vm := seeded(nil, nil)
 			d.apply(t, vm)
 			volid := d.image(t)
-			must(t, d.lab.Hand.Destroy(t.Context(), 20000))
+			protocol.Must(t, d.lab.Hand.Destroy(t.Context(), 20000))
 			if test.after != nil {
 				test.after(t, d, volid)
 			}
@@ -129,7 +129,7 @@ func TestSeedOfAVMThatIsGone(t *testing.T) {
 			if test.refuses == "" {
 				return
 			}
-			must(t, d.lab.Hand.Destroy(t.Context(), 300))
+			protocol.Must(t, d.lab.Hand.Destroy(t.Context(), 300))
 			if said := destroy(t, d.Resource); len(said.Errors()) != 0 {
 				t.Error(said)
 			}
@@ -145,10 +145,10 @@ func TestSeedOfACopy(t *testing.T) {
 	d := newDevice(t, "9.2")
 	d.apply(t, seeded(nil, nil))
 	first := d.image(t)
-	must(t, d.lab.Hand.Clone(t.Context(), 20000, 300, "copy", nil))
+	protocol.Must(t, d.lab.Hand.Clone(t.Context(), 20000, 300, "copy", nil))
 	d.apply(t, seeded(block{"user_data": "#!/bin/sh\ntrue\n"}, nil))
 	wantImages(t, d.lab, first, d.image(t))
-	must(t, d.lab.Hand.Destroy(t.Context(), 300))
+	protocol.Must(t, d.lab.Hand.Destroy(t.Context(), 300))
 	if said := destroy(t, d.Resource); len(said.Errors()) != 0 {
 		t.Error(said)
 	}
@@ -165,7 +165,7 @@ func TestSeedOutOfItsDrive(t *testing.T) {
 			d := newDevice(t, "9.2")
 			d.apply(t, seeded(nil, nil))
 			first := d.image(t)
-			must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"ide2": "none,media=cdrom"}))
+			protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"ide2": "none,media=cdrom"}))
 			if told := d.Refresh(t).Warnings(); len(told) != 1 || !strings.Contains(told[0].Summary, "is not in its drive any more") {
 				t.Errorf("the refresh says %v", told)
 			}
@@ -190,7 +190,7 @@ func TestSeedReplacedByHand(t *testing.T) {
 	d.apply(t, seeded(nil, nil))
 	volid, size := d.image(t), int(d.State.At(t, "seed")["size"].(float64))
 	d.lab.Clock().Skew(time.Minute) // PVE tells seconds.
-	must(t, d.lab.Hand.UploadImage(t.Context(), "pve1", volid, make([]byte, size)))
+	protocol.Must(t, d.lab.Hand.UploadImage(t.Context(), "pve1", volid, make([]byte, size)))
 	d.lab.NextRun(t) // Within a run the list of images is kept for a while.
 	if told := d.Refresh(t).Warnings(); len(told) != 1 || !strings.Contains(told[0].Summary, "was changed by somebody else") {
 		t.Fatalf("the refresh says %v", told)
@@ -209,7 +209,7 @@ func TestSeedOfAKilledRun(t *testing.T) {
 	digest := strings.Repeat("0", 64)
 	theirs := "seeds:iso/11111111-2222-4333-8444-555555555555-" + digest + ".iso"
 	for _, volid := range []string{"seeds:iso/" + uid + "-" + digest + ".iso", theirs} {
-		must(t, d.lab.Hand.UploadImage(t.Context(), "pve1", volid, []byte("left")))
+		protocol.Must(t, d.lab.Hand.UploadImage(t.Context(), "pve1", volid, []byte("left")))
 	}
 	if said := destroy(t, d.Resource); len(said.Errors()) != 0 {
 		t.Error(said)
@@ -225,9 +225,9 @@ func TestSeedOfALostVM(t *testing.T) {
 	d.apply(t, seeded(nil, nil))
 	uid, _ := d.State.At(t)["uid"].(string)
 	stray := "seeds:iso/" + uid + "-" + strings.Repeat("0", 64) + ".iso"
-	must(t, d.lab.Hand.UploadImage(t.Context(), "pve1", stray, []byte("left")))
-	must(t, d.lab.Hand.Destroy(t.Context(), 20000))
-	must(t, d.lab.Hand.DeleteImage(t.Context(), "pve1", d.image(t)))
+	protocol.Must(t, d.lab.Hand.UploadImage(t.Context(), "pve1", stray, []byte("left")))
+	protocol.Must(t, d.lab.Hand.Destroy(t.Context(), 20000))
+	protocol.Must(t, d.lab.Hand.DeleteImage(t.Context(), "pve1", d.image(t)))
 	if said := d.Refresh(t); !strings.Contains(said.String(), stray) {
 		t.Errorf("the refresh says %s", said)
 	}
@@ -243,9 +243,9 @@ func TestSeedOfALostVM(t *testing.T) {
 func TestSeedBesideANodeThatIsAway(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
-	must(t, d.lab.Hand.CreateVM(t.Context(), "pve2", 300, byhand.Params{"memory": "64"}))
+	protocol.Must(t, d.lab.Hand.CreateVM(t.Context(), "pve2", 300, byhand.Params{"memory": "64"}))
 	d.apply(t, seeded(block{"storage": "shared-nfs"}, nil))
-	must(t, d.lab.Faults().NodeOffline("pve2"))
+	protocol.Must(t, d.lab.Faults().NodeOffline("pve2"))
 	if said := destroy(t, d.Resource); len(said.Errors()) != 0 {
 		t.Error(said)
 	}
@@ -307,7 +307,7 @@ func TestSharedSeedThatIsHeld(t *testing.T) {
 				t.Fatal(said)
 			}
 			volid, _ := seed.State["volume_id"].(string)
-			must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{test.slot: volid + ",media=cdrom"}))
+			protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{test.slot: volid + ",media=cdrom"}))
 			d.lab.Faults().HoldMedia(20000, test.held)
 			said := destroy(t, seed)
 			if test.held {
@@ -315,7 +315,7 @@ func TestSharedSeedThatIsHeld(t *testing.T) {
 					t.Errorf("the destruction says %s", text)
 				}
 				wantImages(t, d.lab, volid)
-				must(t, d.lab.Hand.Power(t.Context(), 20000, "stop"))
+				protocol.Must(t, d.lab.Hand.Power(t.Context(), 20000, "stop"))
 				said = destroy(t, seed)
 			}
 			if len(said.Errors()) != 0 {
@@ -400,7 +400,7 @@ func TestImportedSeedHidesCloudInit(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	d.apply(t, seeded(nil, nil))
-	must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"ipconfig0": "ip=dhcp"}))
+	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"ipconfig0": "ip=dhcp"}))
 	imported, diagnostics := d.lab.Import(t, "proxmox_vm", "20000", nil)
 	if len(diagnostics) != 0 || imported.State["seed"] == nil || imported.State["cloud_init"] != nil {
 		t.Errorf("it is imported as %v: %s", imported.State, diagnostics)

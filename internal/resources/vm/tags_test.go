@@ -7,6 +7,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/labtest"
+	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
 const clusterOptions = "/cluster/options"
@@ -36,7 +37,7 @@ func TestTagsOfAnyCase(t *testing.T) {
 		wantTags([]any{"Web", "new"}, "new;web")
 
 		// A cluster that keeps the case makes a difference of it.
-		must(t, d.lab.Hand.Call(t.Context(), http.MethodPut, clusterOptions, byhand.Params{"tag-style": "case-sensitive=1"}, nil))
+		protocol.Must(t, d.lab.Hand.Call(t.Context(), http.MethodPut, clusterOptions, byhand.Params{"tag-style": "case-sensitive=1"}, nil))
 		d.lab.NextRun(t)
 		d.apply(t, tagged("Web", "new"))
 		wantTags([]any{"Web", "new"}, "Web;new")

@@ -37,7 +37,7 @@ func TestTemplateFromImage(t *testing.T) {
 		}
 		d.State.Want(t, block{"vmid": float64(9100), "node": "pve1"})
 		real, err := d.lab.Hand.Config(t.Context(), 9100)
-		must(t, err)
+		protocol.Must(t, err)
 		if real["template"] != "1" || !strings.HasPrefix(real["scsi0"], "shared-nfs:9100/base-9100-disk-") || real["agent"] != "1" || real["scsihw"] != "virtio-scsi-single" ||
 			!strings.Contains(real["description"], "uid="+d.State["uid"].(string)) || strings.Contains(real["description"], "creating") {
 			t.Errorf("it is %v", real)
@@ -46,7 +46,7 @@ func TestTemplateFromImage(t *testing.T) {
 		template["memory"], template["tags"] = block{"mib": 1024}, []any{"golden", "new"}
 		delete(template, "description")
 		d.apply(t, template)
-		must(t, d.lab.Hand.Configure(t.Context(), 9100, byhand.Params{"memory": 2048}))
+		protocol.Must(t, d.lab.Hand.Configure(t.Context(), 9100, byhand.Params{"memory": 2048}))
 		d.Refresh(t)
 		if plan, _ := d.Plan(t, template); plan.Empty() {
 			t.Error("a change by hand is not seen")
@@ -120,7 +120,7 @@ func TestTemplateRefused(t *testing.T) {
 	blank := func(vmid int) block {
 		return block{"name": "x", "vmid": vmid, "disks": block{"scsi0": block{"size_gib": 1.0}}}
 	}
-	must(t, d.lab.Hand.CreateVM(t.Context(), "pve1", 9101, byhand.Params{"name": "foreign", "template": 1}))
+	protocol.Must(t, d.lab.Hand.CreateVM(t.Context(), "pve1", 9101, byhand.Params{"name": "foreign", "template": 1}))
 	d.refused(t, blank(9101), "vmid 9101 is taken")
 	d.refused(t, blank(20000), "outside the range")
 	if _, diagnostics := d.lab.Import(t, "proxmox_template", "9101", nil); !strings.Contains(diagnostics.String(), "no marker") {
@@ -146,8 +146,8 @@ func TestTemplateRefused(t *testing.T) {
 	d.Refresh(t)
 	d.apply(t, blank(9102))
 
-	must(t, d.lab.Hand.Task(t.Context(), http.MethodDelete, "/nodes/pve1/qemu/9102", nil))
-	must(t, d.lab.Hand.CreateVM(t.Context(), "pve1", 9102, byhand.Params{"name": "foreign", "template": 1}))
+	protocol.Must(t, d.lab.Hand.Task(t.Context(), http.MethodDelete, "/nodes/pve1/qemu/9102", nil))
+	protocol.Must(t, d.lab.Hand.CreateVM(t.Context(), "pve1", 9102, byhand.Params{"name": "foreign", "template": 1}))
 	if d.Refresh(t); d.State != nil {
 		t.Error("a stranger's template is taken for ours")
 	}
@@ -158,16 +158,16 @@ func TestTemplateRefused(t *testing.T) {
 func TestTemplateInPool(t *testing.T) {
 	t.Parallel()
 	d := newTemplate(t, "9.2")
-	must(t, d.lab.Hand.Call(t.Context(), http.MethodPost, "/pools", byhand.Params{"poolid": "lab"}, nil))
+	protocol.Must(t, d.lab.Hand.Call(t.Context(), http.MethodPost, "/pools", byhand.Params{"poolid": "lab"}, nil))
 	d.apply(t, block{"name": "debian", "pool": "lab", "tags": []any{"golden"}, "disks": block{"scsi0": block{"import_from": image}}})
 	if tags := d.configOf(t)["tags"]; tags != "golden" {
 		t.Errorf("its tags are %q", tags)
 	}
-	must(t, d.lab.Hand.Configure(t.Context(), 9100, byhand.Params{"scsi5": "shared-nfs:1"}))
+	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 9100, byhand.Params{"scsi5": "shared-nfs:1"}))
 	d.Refresh(t)
 	d.Apply(t, nil).Says(t, "scsi5")
-	must(t, d.lab.Hand.Configure(t.Context(), 9100, byhand.Params{"delete": "scsi5", "force": 1}))
-	must(t, d.lab.Hand.Configure(t.Context(), 9100, byhand.Params{"template": 0}))
+	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 9100, byhand.Params{"delete": "scsi5", "force": 1}))
+	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 9100, byhand.Params{"template": 0}))
 	d.Refresh(t).Says(t, "no template any more")
 	d.Apply(t, nil).Says(t, "no template any more")
 }
@@ -175,7 +175,7 @@ func TestTemplateInPool(t *testing.T) {
 func (d *device) configOf(t *testing.T) map[string]string {
 	t.Helper()
 	config, err := d.lab.Hand.Config(t.Context(), 9100)
-	must(t, err)
+	protocol.Must(t, err)
 	return config
 }
 
@@ -188,7 +188,7 @@ func TestTemplatePassword(t *testing.T) {
 	for _, cloudInit := range []block{{"password_wo": "first", "password_wo_version": 1}, {"password_wo": "second", "password_wo_version": 2}, {}} {
 		d.apply(t, block{"name": "debian", "disks": block{"scsi0": block{"import_from": image}}, "cloud_init": cloudInit})
 		real, err := d.lab.Hand.Config(t.Context(), 9100)
-		must(t, err)
+		protocol.Must(t, err)
 		if _, has := real["cipassword"]; has != (len(cloudInit) > 0) || real["digest"] == digest {
 			t.Errorf("with version %v it is %v", cloudInit["password_wo_version"], real)
 		}

@@ -44,7 +44,7 @@ func TestRefusedAfterTheClone(t *testing.T) {
 	_, err := d.lab.Faults().Add(pvelab.Fault{
 		Method: http.MethodPut, Path: ".*/config", Status: http.StatusInternalServerError, Text: "only root can set 'args' config", Times: 1,
 	})
-	must(t, err)
+	protocol.Must(t, err)
 	given := config(block{"power": nil, "cpu": block{"cores": 3}})
 	diagnostics := d.try(t, given)
 	for _, word := range []string{"only root can set 'args' config", "VM 20000 is there and is kept", "terraform untaint"} {
@@ -92,7 +92,7 @@ func TestKilledInAnAdoption(t *testing.T) {
 	t.Parallel()
 	for _, marked := range []bool{false, true} {
 		d := newDevice(t, "9.2")
-		must(t, d.lab.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/qemu/9000/clone", byhand.Params{"newid": 20000, "name": "device", "full": 1}))
+		protocol.Must(t, d.lab.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/qemu/9000/clone", byhand.Params{"newid": 20000, "name": "device", "full": 1}))
 		adopted, diagnostics := d.lab.Import(t, "proxmox_vm", "adopt:20000", nil)
 		if adopted == nil || len(diagnostics.Errors()) != 0 {
 			t.Fatal(diagnostics)
@@ -100,7 +100,7 @@ func TestKilledInAnAdoption(t *testing.T) {
 		if marked {
 			_, uid, _ := strings.Cut(adopted.State["applied"].(string), "adopts:")
 			uid, _, _ = strings.Cut(uid, " ")
-			must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"description": "terraform-proxmox-uid=" + uid + "/20000"}))
+			protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"description": "terraform-proxmox-uid=" + uid + "/20000"}))
 		}
 		d.Resource = adopted
 		d.LosePrivate()

@@ -115,8 +115,8 @@ func TestImportOfTwoWithOneUID(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	d.apply(t, config(block{}))
-	must(t, d.lab.Hand.Clone(t.Context(), 9000, 20007, "forged", nil))
-	must(t, d.lab.Hand.Configure(t.Context(), 20007, byhand.Params{"description": fmt.Sprintf("terraform-proxmox-uid=%v/20007", d.State["uid"])}))
+	protocol.Must(t, d.lab.Hand.Clone(t.Context(), 9000, 20007, "forged", nil))
+	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20007, byhand.Params{"description": fmt.Sprintf("terraform-proxmox-uid=%v/20007", d.State["uid"])}))
 	_, diagnostics := d.lab.Import(t, "proxmox_vm", fmt.Sprint(d.State["uid"]), nil)
 	for _, word := range []string{"20000", "20007", "both carry the uid"} {
 		if !strings.Contains(diagnostics.String(), word) {
@@ -129,7 +129,7 @@ func TestImportOfTwoWithOneUID(t *testing.T) {
 func withoutUpgrade(t *testing.T, lab *protocol.Lab) http.Handler {
 	t.Helper()
 	target, err := url.Parse(lab.URL())
-	must(t, err)
+	protocol.Must(t, err)
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(lab.CAPEM())
 	forward := httputil.NewSingleHostReverseProxy(target)

@@ -34,7 +34,7 @@ func TestWaitForCloudInit(t *testing.T) {
 			t.Parallel()
 			d := newDevice(t, "9.2")
 			fault, err := d.lab.Faults().Add(pvelab.Fault{Path: ".*/agent/file-read", Status: http.StatusInternalServerError, Text: test.text, Times: test.times})
-			must(t, err)
+			protocol.Must(t, err)
 			diagnostics := d.try(t, waiting)
 			if len(diagnostics.Errors()) != 0 || len(diagnostics) != 0 != (test.warns != "") || !strings.Contains(diagnostics.String(), test.warns) {
 				t.Errorf("got %s", diagnostics)
