@@ -248,3 +248,24 @@ func Long(t *testing.T, reason string) {
 	}
 	t.Parallel()
 }
+
+// VMWithSnapshot configures a small stopped VM, proxmox_vm.db, with proxmox_snapshot.before.
+func (target *Target) VMWithSnapshot(name string) string {
+	return fmt.Sprintf(`
+resource "proxmox_vm" "db" {
+  name       = %q
+  node       = %q
+  disks      = { scsi0 = { storage = "shared-nfs", size_gib = 1, format = "qcow2" } }
+  network    = { net0 = { bridge = "vmbr0" } }
+  boot_order = ["net0"]
+  power      = "stopped"
+}
+
+resource "proxmox_snapshot" "before" {
+  vmid        = proxmox_vm.db.vmid
+  uid         = proxmox_vm.db.uid
+  name        = "before"
+  description = "as it was made"
+}
+`, name, target.Node)
+}

@@ -135,3 +135,14 @@ func (r *Resource) WantEmpty(t testing.TB, config Object) {
 		t.Errorf("the plan is not empty: %s", diagnostics)
 	}
 }
+
+// WantRefused wants a data source to fail with these words.
+func (l *Lab) WantRefused(t *testing.T, dataSource string, config Object, words ...string) {
+	t.Helper()
+
+	_, diagnostics := l.ReadDataSource(t, dataSource, config)
+	if len(diagnostics.Errors()) == 0 {
+		t.Fatalf("%v is accepted", config)
+	}
+	diagnostics.Says(t, words...)
+}

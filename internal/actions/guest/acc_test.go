@@ -22,23 +22,7 @@ func TestAccActions(t *testing.T) {
 	target := acctest.New(t)
 	ctx, workspace := context.Background(), target.Workspace(t)
 	acctest.NeedActions(t, workspace)
-	acctest.Must(t, workspace.Write(target.Here(target.Provider()+fmt.Sprintf(`
-resource "proxmox_vm" "db" {
-  name       = "acc-actions"
-  node       = %[1]q
-  disks      = { scsi0 = { storage = "shared-nfs", size_gib = 1, format = "qcow2" } }
-  network    = { net0 = { bridge = "vmbr0" } }
-  boot_order = ["net0"]
-  power      = "stopped"
-}
-
-resource "proxmox_snapshot" "before" {
-  vmid        = proxmox_vm.db.vmid
-  uid         = proxmox_vm.db.uid
-  name        = "before"
-  description = "as it was made"
-}
-
+	acctest.Must(t, workspace.Write(target.Here(target.Provider()+target.VMWithSnapshot("acc-actions")+fmt.Sprintf(`
 resource "proxmox_container" "web" {
   hostname    = "acc-actions-ct"
   node        = %[1]q

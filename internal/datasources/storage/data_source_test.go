@@ -59,10 +59,10 @@ func TestStorageRefused(t *testing.T) {
 	t.Parallel()
 
 	lab := newLab(t, "full")
-	refused(t, lab, protocol.Object{"name": "nope", "node": "pve1"}, "no such storage", "nope")
-	refused(t, lab, protocol.Object{"name": "local"}, "No node is configured", "PROXMOX_NODE")
-	refused(t, lab, protocol.Object{"name": "local", "node": "pve1", "content": "films"}, "films")
-	refused(t, newLab(t, "nothing"), protocol.Object{"name": "local", "node": "pve1"}, "lacks Datastore.Audit or Datastore.AllocateSpace on /storage/local")
+	lab.WantRefused(t, "proxmox_storage", protocol.Object{"name": "nope", "node": "pve1"}, "no such storage", "nope")
+	lab.WantRefused(t, "proxmox_storage", protocol.Object{"name": "local"}, "No node is configured", "PROXMOX_NODE")
+	lab.WantRefused(t, "proxmox_storage", protocol.Object{"name": "local", "node": "pve1", "content": "films"}, "films")
+	newLab(t, "nothing").WantRefused(t, "proxmox_storage", protocol.Object{"name": "local", "node": "pve1"}, "lacks Datastore.Audit or Datastore.AllocateSpace on /storage/local")
 }
 
 func TestStorageOfANodeThatIsDown(t *testing.T) {
@@ -72,7 +72,7 @@ func TestStorageOfANodeThatIsDown(t *testing.T) {
 	if err := lab.Faults().NodeOffline("pve3"); err != nil {
 		t.Fatal(err)
 	}
-	refused(t, lab, protocol.Object{"name": "local", "node": "pve3"}, "cannot be reached")
+	lab.WantRefused(t, "proxmox_storage", protocol.Object{"name": "local", "node": "pve3"}, "cannot be reached")
 }
 
 func newLab(t *testing.T, token string) *protocol.Lab {
@@ -88,16 +88,6 @@ func read(t *testing.T, lab *protocol.Lab, config protocol.Object) protocol.Obje
 		t.Fatal(diagnostics)
 	}
 	return state
-}
-
-func refused(t *testing.T, lab *protocol.Lab, config protocol.Object, says ...string) {
-	t.Helper()
-
-	_, diagnostics := lab.ReadDataSource(t, "proxmox_storage", config)
-	if len(diagnostics.Errors()) == 0 {
-		t.Fatalf("%v is accepted", config)
-	}
-	diagnostics.Says(t, says...)
 }
 
 func number(t *testing.T, value any) float64 {

@@ -92,7 +92,7 @@ func TestTemplateRefused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			refused(t, lab, test.config, test.says...)
+			lab.WantRefused(t, "proxmox_template", test.config, test.says...)
 		})
 	}
 }
@@ -108,8 +108,8 @@ func TestTemplateByTags(t *testing.T) {
 		}
 	}
 	tags := []any{"stable", "DEBIAN"}
-	refused(t, lab, protocol.Object{"with_tags": tags}, "VM 9100", "VM 9101", "most_recent")
-	refused(t, lab, protocol.Object{"with_tags": []any{"stable", "ubuntu"}, "most_recent": true}, "with the tags stable, ubuntu")
+	lab.WantRefused(t, "proxmox_template", protocol.Object{"with_tags": tags}, "VM 9100", "VM 9101", "most_recent")
+	lab.WantRefused(t, "proxmox_template", protocol.Object{"with_tags": []any{"stable", "ubuntu"}, "most_recent": true}, "with the tags stable, ubuntu")
 	read(t, lab, protocol.Object{"with_tags": tags, "most_recent": true}).Want(t, protocol.Object{"vmid": float64(9101), "most_recent": true})
 	read(t, lab, protocol.Object{"name": "debian-13", "most_recent": true}).Want(t, protocol.Object{"vmid": float64(9000)})
 }
@@ -120,8 +120,8 @@ func TestTemplateUnseen(t *testing.T) {
 	t.Parallel()
 
 	lab := newLab(t, "nothing")
-	refused(t, lab, protocol.Object{"vmid": 9000}, "exists", "VM.Audit", "/vms/9000")
-	refused(t, lab, protocol.Object{"vmid": 8999}, "No guest in the cluster has the id 8999")
+	lab.WantRefused(t, "proxmox_template", protocol.Object{"vmid": 9000}, "exists", "VM.Audit", "/vms/9000")
+	lab.WantRefused(t, "proxmox_template", protocol.Object{"vmid": 8999}, "No guest in the cluster has the id 8999")
 }
 
 func newLab(t *testing.T, token string) *protocol.Lab {
@@ -137,14 +137,4 @@ func read(t *testing.T, lab *protocol.Lab, config protocol.Object) protocol.Obje
 		t.Fatalf("%v: %s", config, diagnostics)
 	}
 	return state
-}
-
-func refused(t *testing.T, lab *protocol.Lab, config protocol.Object, says ...string) {
-	t.Helper()
-
-	_, diagnostics := lab.ReadDataSource(t, "proxmox_template", config)
-	if len(diagnostics.Errors()) == 0 {
-		t.Fatalf("%v is accepted", config)
-	}
-	diagnostics.Says(t, says...)
 }

@@ -14,16 +14,6 @@ import (
 
 func TestMain(m *testing.M) { acctest.Main(m) }
 
-func said(t *testing.T, output string, wanted ...string) {
-	t.Helper()
-	output = acctest.Unwrap(output)
-	for _, text := range wanted {
-		if !strings.Contains(output, text) {
-			t.Errorf("the output does not say %q:\n%s", text, output)
-		}
-	}
-}
-
 func write(t *testing.T, workspace *cli.Workspace, target *acctest.Target, pool, body string) {
 	t.Helper()
 	provider := strings.Replace(target.Provider(), "defaults     = { ", fmt.Sprintf("defaults     = { pool = %q, ", pool), 1)
@@ -107,10 +97,10 @@ func TestAccConnection_notReady(t *testing.T) {
 	if err == nil {
 		t.Errorf("it is ready:\n%s", output)
 	}
-	said(t, output, "The connection is not ready", "no-such-storage", "no-such-bridge", "template 999999: there is no such guest")
+	acctest.Says(t, output, "The connection is not ready", "no-such-storage", "no-such-bridge", "template 999999: there is no such guest")
 
 	write(t, workspace, target, "acc-unready", body+"require_ready = false\n")
-	said(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "ready = false")
+	acctest.Says(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "ready = false")
 	if changes, output, err := workspace.Plan(ctx); err != nil || changes {
 		t.Errorf("the second plan is not empty: %v\n%s", err, output)
 	}
@@ -120,13 +110,13 @@ func TestAccConnection_notReady(t *testing.T) {
 		t.Errorf("it is ready:\n%s", output)
 	}
 	write(t, workspace, target, "acc-unready", "")
-	said(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "ready = true")
+	acctest.Says(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "ready = true")
 	write(t, workspace, target, "acc-unready", `cluster = "another"`)
 	output, err = workspace.Apply(ctx)
 	if err == nil {
 		t.Errorf("another cluster is fine:\n%s", output)
 	}
-	said(t, output, "Another cluster answers", `"another"`)
+	acctest.Says(t, output, "Another cluster answers", `"another"`)
 }
 
 // TestAccConnection_drift shows what changes behind Terraform's back.
@@ -151,7 +141,7 @@ func TestAccConnection_drift(t *testing.T) {
 	if err == nil {
 		t.Errorf("it is ready:\n%s", output)
 	}
-	said(t, output, "storage a:", `"acc-drift" is disabled`)
+	acctest.Says(t, output, "storage a:", `"acc-drift" is disabled`)
 	acctest.Must(t, target.Hand.Call(ctx, http.MethodPut, "/storage/acc-drift", byhand.Params{"disable": 0}, nil))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	if changes, output, err := workspace.Plan(ctx); err != nil || changes {

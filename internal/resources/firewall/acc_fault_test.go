@@ -38,7 +38,7 @@ func TestAccFirewall_killed(t *testing.T) {
 					(*cli.Process).KillProvider, "apply", "-auto-approve", "-lock=false")
 				acctest.MustRun(t, workspace, "apply", "-auto-approve", "-lock=false")
 				wantRules(t, target.Hand, at, step.want...)
-				noChanges(t, workspace)
+				acctest.EmptyPlan(t, workspace)
 			}
 			acctest.MustRun(t, workspace, "destroy", "-auto-approve", "-lock=false")
 			wantRules(t, target.Hand, at)
@@ -81,8 +81,8 @@ func TestAccFirewall_twoWriters(t *testing.T) {
 	for range 2 {
 		acctest.Must(t, <-results)
 	}
-	noChanges(t, one)
-	noChanges(t, two)
+	acctest.EmptyPlan(t, one)
+	acctest.EmptyPlan(t, two)
 	counts := map[string]int{}
 	for _, rule := range rulesOf(t, target.Hand, at) {
 		_, comment, _ := strings.Cut(rule, "# ")
@@ -112,7 +112,7 @@ func TestAccFirewall_nodeAway(t *testing.T) {
 	acctest.Must(t, workspace.Write(firewall(target, vmid, first)))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	acctest.Must(t, target.Lab.Faults().NodeOffline("pve2"))
-	noChanges(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 	acctest.Must(t, workspace.Write(firewall(target, vmid, second)))
 	if output, err := workspace.Apply(context.Background()); err == nil {
 		t.Errorf("a guest that cannot be seen was changed:\n%s", output)

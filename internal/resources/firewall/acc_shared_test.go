@@ -22,22 +22,6 @@ resource "proxmox_firewall" "test" {
 `, scope, body)
 }
 
-func noChanges(t *testing.T, workspace *cli.Workspace) {
-	t.Helper()
-	acctest.EmptyPlan(t, workspace)
-}
-
-// said wants parts of an output, whatever the CLI's line breaks.
-func said(t *testing.T, output string, want ...string) {
-	t.Helper()
-	flat := acctest.Unwrap(output)
-	for _, part := range want {
-		if !strings.Contains(flat, part) {
-			t.Errorf("%q is not said:\n%s", part, output)
-		}
-	}
-}
-
 // refused wants an apply to fail with a text, and nothing to change.
 func refused(t *testing.T, target *acctest.Target, workspace *cli.Workspace, config string, want ...string) {
 	t.Helper()
@@ -47,7 +31,7 @@ func refused(t *testing.T, target *acctest.Target, workspace *cli.Workspace, con
 	if err == nil {
 		t.Errorf("it is applied:\n%s", output)
 	}
-	said(t, output, want...)
+	acctest.Says(t, output, want...)
 	if n := mutations(target.Proxy.Count().Since(before).Requests); n > 0 {
 		t.Errorf("%d calls changed a firewall", n)
 	}
@@ -73,7 +57,7 @@ func TestAccFirewall_cluster(t *testing.T) {
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	wantRules(t, target.Hand, at, "in ACCEPT HTTPS", "in ACCEPT tcp 8000:8006 +operators", "in ACCEPT SSH 127.0.0.0/8")
 	wantOptions(t, target.Hand, at, map[string]string{"enable": "1", "policy_in": "DROP", "log_ratelimit": "enable=1,rate=2/second,burst=5"})
-	noChanges(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 
 	refused(t, target, workspace, shared(target, "cluster = true", on+sets+"rules = ["+ssh+"]"), lockout)
 	acctest.Must(t, workspace.Write(shared(target, "cluster = true", on+sets+"accept_lockout_risk = true\nrules = ["+ssh+web+"]")))
@@ -116,7 +100,7 @@ resource "proxmox_firewall" "guest" {
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	group("in ACCEPT HTTP")
 	wantRules(t, target.Hand, place(target, vmid), "group acc-web net0 # all of it")
-	noChanges(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 
 	acctest.Must(t, workspace.Write(config("two", smtp+http80)))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
@@ -124,11 +108,11 @@ resource "proxmox_firewall" "guest" {
 	if got := namesOf(t, target.Hand, "/cluster/firewall/groups", "comment"); !slices.Contains(got, "two") {
 		t.Errorf("the comment is %v", got)
 	}
-	noChanges(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 
 	acctest.MustRun(t, workspace, "state", "rm", address)
 	acctest.MustRun(t, workspace, "import", address, "security_group/acc-web")
-	noChanges(t, workspace)
+	acctest.EmptyPlan(t, workspace)
 
 	// Gone behind its back, it is made again.
 	for range 2 {

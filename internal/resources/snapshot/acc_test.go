@@ -1,7 +1,6 @@
 package snapshot_test
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
@@ -16,23 +15,7 @@ func TestAccSnapshot(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	workspace := target.Workspace(t)
-	acctest.Must(t, workspace.Write(target.Here(target.Provider()+fmt.Sprintf(`
-resource "proxmox_vm" "db" {
-  name       = "acc-snapshot"
-  node       = %q
-  disks      = { scsi0 = { storage = "shared-nfs", size_gib = 1, format = "qcow2" } }
-  network    = { net0 = { bridge = "vmbr0" } }
-  boot_order = ["net0"]
-  power      = "stopped"
-}
-
-resource "proxmox_snapshot" "before" {
-  vmid        = proxmox_vm.db.vmid
-  uid         = proxmox_vm.db.uid
-  name        = "before"
-  description = "as it was made"
-}
-`, target.Node))))
+	acctest.Must(t, workspace.Write(target.Here(target.Provider()+target.VMWithSnapshot("acc-snapshot"))))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	acctest.EmptyPlan(t, workspace)
 	if output := acctest.MustRun(t, workspace, "destroy", "-auto-approve"); !strings.Contains(output, "has snapshots, which go with it") {
