@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"slices"
-	"strconv"
 )
 
 // firewallState is what the firewall's endpoints keep in the lab. Nothing
@@ -169,14 +167,7 @@ func firewallDigest(list ...firewallEntry) string {
 var numericFirewallKeys = words("enable ipversion nomatch")
 
 func (e firewallEntry) asAPI() map[string]any {
-	out := map[string]any{}
-	for k, v := range e {
-		out[k] = v
-		if n, err := strconv.Atoi(v); err == nil && slices.Contains(numericFirewallKeys, k) {
-			out[k] = n
-		}
-	}
-	return out
+	return section(e).show(numericFirewallKeys...)
 }
 
 // entriesAsAPI shows a list, each entry with the digest of all.
