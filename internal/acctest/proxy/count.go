@@ -64,7 +64,8 @@ func life(path string) time.Duration {
 }
 
 // During counts what goes through while something is done, for a budget. It leaves out
-// what a busy machine adds: reads that are made again because the answer has grown old.
+// what a busy machine adds: reads that are made again because the answer has grown old,
+// or because PVE failed, as its lists do while somebody else's guest is destroyed.
 func (p *Proxy) During(do func()) Count {
 	begun, before := time.Now(), p.Count()
 	do()
@@ -78,7 +79,7 @@ func (p *Proxy) During(do func()) Count {
 	return count
 }
 
-// renewals are the reads that repeat an old one with no change in between.
+// renewals are the reads that repeat an old or a failed one with no change in between.
 func renewals(calls []Call) (again []Call) {
 	asked := map[string]time.Time{}
 	for i, call := range calls {
@@ -92,6 +93,9 @@ func renewals(calls []Call) (again []Call) {
 		}
 		// An answer ages from when it was asked for, which may be right after the call before.
 		asked[read] = calls[max(0, i-1)].Time
+		if strings.HasPrefix(call.Answer, "5") {
+			asked[read] = time.Time{}
+		}
 	}
 
 	return again

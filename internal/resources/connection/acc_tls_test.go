@@ -47,7 +47,7 @@ func impostor(t *testing.T, address net.IP, until time.Time) (url, ca string) {
 // fingerprint is that of an endpoint's certificate, as PVE shows it.
 func fingerprint(t *testing.T, endpoint string) string {
 	t.Helper()
-	dialer := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}} //nolint:gosec // Nothing is sent.
+	dialer := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}} // Nothing is sent.
 	connection, err := dialer.DialContext(t.Context(), "tcp", strings.TrimSuffix(strings.TrimPrefix(endpoint, "https://"), "/"))
 	acctest.Must(t, err)
 	secure, _ := connection.(*tls.Conn)

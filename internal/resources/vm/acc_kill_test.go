@@ -246,6 +246,10 @@ func TestAccVM_killedInUpdate(t *testing.T) {
 		if changes, output, err := workspace.Plan(ctx); err != nil || changes {
 			t.Errorf("call %d: the plan is not empty: %v\n%s", skip, err, output)
 		}
+		// After a kill in the restart the VM still boots, and would not hear the next one.
+		eventually(t, "the agent answers", func() bool {
+			return target.Hand.Call(ctx, http.MethodPost, fmt.Sprintf("/nodes/%s/qemu/%d/agent/ping", target.Node, vmidOf(vm)), nil, nil) == nil
+		})
 	}
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 	accounted(t, target, stranger)
