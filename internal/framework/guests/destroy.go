@@ -206,7 +206,10 @@ func (e *UnknownDisksError) Error() string {
 		{true, "volumes that were detached, by a change of the configuration or by hand, and are still its own"},
 		{false, "disks that neither the template nor the configuration put there"},
 	} {
-		disks := slices.DeleteFunc(slices.Clone(e.Disks), func(disk string) bool { return isDetached(disk) != group.detached })
+		disks := slices.DeleteFunc(slices.Clone(e.Disks), func(disk string) bool {
+			slot, _, _ := strings.Cut(disk, "=")
+			return isDetached(slot) != group.detached
+		})
 		if len(disks) > 0 {
 			reasons = append(reasons, "it has "+group.what+": "+strings.Join(disks, "; "))
 		}
