@@ -73,6 +73,9 @@ var (
 		`|exceeds the size of thin pool|out of space`)
 	// A download leaves a file alone that has its name.
 	textFileTaken = regexp.MustCompile(`refusing to override existing file '|checksum mismatch: got '[^']*' != expect '[^']*', aborting`)
+	// PVE removes a storage's folder with its last file, even under an upload. The next
+	// upload makes it again.
+	textFolderGone = regexp.MustCompile(`import failed: cp: cannot create regular file '[^']*': No such file or directory`)
 	// What was loaded is not what was wanted.
 	textChecksum = regexp.MustCompile(`checksum mismatch: got '[^']*' != expect '[^']*'$`)
 )
@@ -333,6 +336,9 @@ func IsTransient(err error) bool {
 // or may not have failed at all: the guest has to be looked at, and the same
 // may be tried again.
 func MayPass(err error) bool {
+	if says(reasons(err), textFolderGone) {
+		return true
+	}
 	return IsLocked(err) || IsLockTimeout(err) || IsNotBegun(err) || IsNoWorker(err) || IsLostAnswer(err)
 }
 

@@ -105,7 +105,7 @@ func TestTextsAreRecorded(t *testing.T) {
 	for _, pattern := range []*regexp.Regexp{
 		textNotFound, textNoConfig, textNoVolume, textLocked, textLockTimeout, textExists, textDigest, textRootOnly, textPermission, textNoPool, textNoNode, textNoQuorum,
 		textNoWorker, textInterrupted, textRunning, textStillRunning, textStopped, textAgent, textAgentRefused, textNoTicket, textCSRF, textNoAgentFile, textUnknownParam,
-		textNoStorage, textContentRefused, textNoBridge, textNoSpace, textFileTaken, textChecksum,
+		textNoStorage, textContentRefused, textNoBridge, textNoSpace, textFileTaken, textFolderGone, textChecksum,
 	} {
 		for _, alternative := range alternatives(pattern.String()) {
 			if !says(said, regexp.MustCompile(alternative)) {

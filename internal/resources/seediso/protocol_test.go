@@ -446,3 +446,18 @@ func TestListOfSeedsFails(t *testing.T) {
 		t.Errorf("%v: %s", found, diagnostics)
 	}
 }
+
+// TestFolderGone: somebody deletes the storage's last image, and PVE the folder that the
+// upload was to go to.
+func TestFolderGone(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	fault, err := lab.Faults().AddTask(pvelab.TaskFault{
+		Type: "imgcopy", Exit: "import failed: cp: cannot create regular file '/var/lib/seeds/template/iso/a.iso': No such file or directory",
+	})
+	protocol.Must(t, err)
+	apply(t, lab.Manage(t, "proxmox_seed_iso"), wanted("one", nil))
+	if hits := lab.Faults().Hits(fault); hits != 1 {
+		t.Errorf("%d uploads have failed, not one", hits)
+	}
+}
