@@ -171,9 +171,6 @@ func (p *Plan) Apply(t testing.TB) Diagnostics {
 	return applied.Diagnostics
 }
 
-// In goes on in another run of the provider.
-func (r *Resource) In(server *Server) { r.server = server }
-
 // Replace does what the CLI does with a resource whose creation failed: it plans
 // it as a new one, and in the next run plans that again, destroys the resource and
 // makes it anew, or the other way round, with create_before_destroy.
@@ -186,8 +183,8 @@ func (r *Resource) Replace(t testing.TB, config Object, createFirst bool, next *
 	if planned == nil {
 		return diagnostics
 	}
-	r.In(next)
-	successor.In(next)
+	r.HandTo(next)
+	successor.HandTo(next)
 	if !createFirst {
 		gone := &Plan{resource: r, config: none, planned: none, private: planned.private}
 		diagnostics = append(diagnostics, gone.Apply(t)...)

@@ -125,7 +125,7 @@ func TestAnotherCluster(t *testing.T) {
 	if diagnostics := connection.Apply(t, declared(nil)); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
 	}
-	connection.In(alone.Server)
+	connection.HandTo(alone.Server)
 	connection.Refresh(t).Single(t, "Another cluster answers", `"lab"`, "standalone:pve1", "terraform state rm")
 	plan, diagnostics := connection.Plan(t, declared(protocol.Object{"capabilities": []any{"vm.start"}}))
 	if plan == nil {

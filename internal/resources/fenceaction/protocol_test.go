@@ -181,7 +181,7 @@ func TestFenceFailsHalfway(t *testing.T) {
 			b.release(t)
 
 			config["timeout"] = "1m"
-			fence.In(b.next(t))
+			fence.HandTo(b.next(t))
 			ok(t, fence.Refresh(t))
 			diagnostics := fence.Replace(t, config, createFirst, b.next(t))
 			ok(t, diagnostics)
@@ -195,7 +195,7 @@ func TestFenceFailsHalfway(t *testing.T) {
 				return
 			}
 			diagnostics.Warnings().Says(t, "goes on from here", "VM 101, VM 102", "If the apply ends before")
-			fence.In(b.next(t))
+			fence.HandTo(b.next(t))
 			ok(t, fence.Apply(t, nil))
 			b.wantPower(t, "brought back", 101, "running")
 			b.wantPower(t, "brought back", 102, "running")
@@ -217,7 +217,7 @@ func TestFenceHalfwayIsBroughtBack(t *testing.T) {
 		}
 		b.Faults().HangHA(false)
 		power(t, b.Hand, stranger, "stopped")
-		fence.In(b.next(t))
+		fence.HandTo(b.next(t))
 		fence.State["timeout"] = "2m" // HA may stop the VM once more, and is asked again later.
 		fence.Forget(t)               // Nothing but that the state had another one.
 		ok(t, fence.Apply(t, nil))
