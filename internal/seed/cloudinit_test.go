@@ -83,7 +83,7 @@ func TestCloudInit(t *testing.T) {
 		t.Fatal(err)
 	}
 	nocloud := filepath.Join(folder, "seed", "nocloud")
-	run(t, "xorriso", "-osirrox", "on", "-indev", image, "-extract", "/", nocloud)
+	run(t, "xorriso", "-osirrox", "on", "-indev", "stdio:"+image, "-extract", "/", nocloud)
 
 	run(t, "cloud-init", "schema", "--config-file", filepath.Join(nocloud, "user-data"))
 

@@ -129,7 +129,7 @@ func TestImageByOthers(t *testing.T) {
 	t.Run("xorriso", func(t *testing.T) {
 		t.Parallel()
 		target := filepath.Join(t.TempDir(), "out")
-		said := run(t, "xorriso", "-osirrox", "on", "-indev", path, "-extract", "/", target)
+		said := run(t, "xorriso", "-osirrox", "on", "-indev", "stdio:"+path, "-extract", "/", target)
 		if !strings.Contains(said, "Volume id    : 'cidata'") {
 			t.Errorf("xorriso says:\n%s", said)
 		}
