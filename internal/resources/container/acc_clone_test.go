@@ -2,30 +2,37 @@ package container_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"testing"
-	"time"
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/byhand"
 )
 
-// awaitClone waits until PVE can clone a new container: on a real node the loop device of a
-// volume in a file may be busy for some seconds after it was made.
-func awaitClone(t *testing.T, target *acctest.Target, source int) {
+// makeSource makes a container that PVE can clone. On a real node that starts other
+// containers meanwhile, a new volume in a file may stay mounted for minutes, and every clone
+// fails with "Can't mount, would change RO state". So the container is made again then.
+func makeSource(t *testing.T, target *acctest.Target, source int) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
-	defer cancel()
-	path := fmt.Sprintf("/nodes/%s/lxc/%d/clone", target.Node, source)
-	for err := errors.New("not tried"); err != nil; {
-		if ctx.Err() != nil {
-			t.Fatalf("PVE does not clone %d: %v", source, err)
+	ctx := context.Background()
+	containers := "/nodes/" + target.Node + "/lxc"
+	t.Cleanup(func() { acctest.Must(t, target.Hand.Destroy(ctx, source)) })
+	for range 10 {
+		acctest.Must(t, target.Hand.Task(ctx, http.MethodPost, containers, byhand.Params{
+			"vmid": source, "hostname": "acc-original", "ostemplate": target.Here(oldTemplate), "unprivileged": 1, "memory": 128,
+			"rootfs": target.Here("local-lvm:1"), "mp0": target.Here("local-lvm:1,mp=/data,backup=1"), "net0": "name=eth0,bridge=vmbr0",
+		}))
+		err := target.Hand.Task(ctx, http.MethodPost, fmt.Sprintf("%s/%d/clone", containers, source), byhand.Params{"newid": target.First, "full": 1})
+		if err == nil {
+			acctest.Must(t, target.Hand.Destroy(ctx, target.First))
+
+			return
 		}
-		err = target.Hand.Task(ctx, http.MethodPost, path, byhand.Params{"newid": target.First, "full": 1})
+		t.Log(err)
+		acctest.Must(t, target.Hand.Destroy(ctx, source))
 	}
-	acctest.Must(t, target.Hand.Destroy(ctx, target.First))
+	t.Fatalf("PVE does not clone %d", source)
 }
 
 // TestAccContainer_clone clones a container that somebody else has made, and leaves that as
@@ -33,14 +40,8 @@ func awaitClone(t *testing.T, target *acctest.Target, source int) {
 func TestAccContainer_clone(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)
-	ctx := context.Background()
 	inner, source := target.Narrowed()
-	acctest.Must(t, target.Hand.Task(ctx, http.MethodPost, "/nodes/"+target.Node+"/lxc", byhand.Params{
-		"vmid": source, "hostname": "acc-original", "ostemplate": target.Here(oldTemplate), "unprivileged": 1, "memory": 128,
-		"rootfs": target.Here("local-lvm:1"), "mp0": target.Here("local-lvm:1,mp=/data,backup=1"), "net0": "name=eth0,bridge=vmbr0",
-	}))
-	t.Cleanup(func() { acctest.Must(t, target.Hand.Destroy(ctx, source)) })
-	awaitClone(t, target, source)
+	makeSource(t, target, source)
 	before := config(t, target, source)
 
 	workspace := target.Workspace(t)
