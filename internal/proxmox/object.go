@@ -100,7 +100,7 @@ func (s *ObjectService) Change(ctx context.Context, method string, path ObjectPa
 	return told[0], nil
 }
 
-// Delete deletes an object. It returns nil if that is gone already.
+// Delete deletes an object. If that is gone already, the error is PVE's own.
 func (s *ObjectService) Delete(ctx context.Context, path ObjectPath, names map[string]string, params url.Values) error {
 	_, err := s.Change(ctx, http.MethodDelete, path, names, params)
 	return err
