@@ -3,6 +3,7 @@ package ha_test
 import (
 	"net/http"
 	"testing"
+	"time"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/labtest"
@@ -25,4 +26,40 @@ func TestHA(t *testing.T) {
 		one, _ := guests["9000"].(protocol.Object)
 		one.Want(t, protocol.Object{"vmid": 9000.0, "type": "vm", "node": "pve1", "requested_state": "ignored", "state": "ignored"})
 	})
+}
+
+// TestManager: there is none until HA has a guest, and then only that guest's node is active.
+func TestManager(t *testing.T) {
+	t.Parallel()
+	lab := protocol.NewLab(t, provider.New("test")(), "full", nil)
+	read := func() protocol.Object {
+		lab.NextRun(t)
+		state, diagnostics := lab.ReadDataSource(t, "proxmox_ha", protocol.Object{})
+		if len(diagnostics) != 0 {
+			t.Fatal(diagnostics)
+		}
+		return state
+	}
+	state := read()
+	state.Want(t, protocol.Object{"master": nil})
+
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve2", 500, byhand.Params{}))
+	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": "vm:500", "state": "started"}, nil))
+	var nodes protocol.Object
+	for round := 0; round < 1000 && nodes["pve2"] != "active"; round++ {
+		protocol.Must(t, lab.Clock().Sleep(t.Context(), 10*time.Second))
+		state = read()
+		nodes, _ = state["nodes"].(protocol.Object)
+	}
+	nodes.Want(t, protocol.Object{"pve1": "idle", "pve2": "active", "pve3": "idle"})
+	if master, _ := state["master"].(string); nodes[master] == nil {
+		t.Errorf("the master %q is no node", master)
+	}
+}
+
+func TestHARefused(t *testing.T) {
+	t.Parallel()
+	lab := protocol.NewLab(t, provider.New("test")(), "full", nil)
+	lab.Restrict(t, map[string]string{"/vms": "VM.Audit"})
+	lab.WantRefused(t, "proxmox_ha", protocol.Object{}, "read what the HA manager does", "Sys.Audit")
 }

@@ -141,3 +141,22 @@ func alternatives(pattern string) []string {
 	}
 	return parts
 }
+
+// TestWhatIsNotFound names it in PVE's words, unless it is a guest.
+func TestWhatIsNotFound(t *testing.T) {
+	t.Parallel()
+	named := map[string]string{}
+	for _, one := range recordings(t) {
+		named[one.Asked] = NotFound(one.err())
+	}
+	for asked, want := range map[string]string{
+		"no such pool, create":         "pool 'ends-none' does not exist",
+		"no such disk to grow":         "disk 'scsi3' does not exist",
+		"no such VM":                   "",
+		"lacks a privilege on a guest": "",
+	} {
+		if got, recorded := named[asked]; !recorded || got != want {
+			t.Errorf("%s: %q, want %q (recorded: %t)", asked, got, want, recorded)
+		}
+	}
+}

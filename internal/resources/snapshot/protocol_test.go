@@ -176,3 +176,51 @@ func TestGuestOfSameRun(t *testing.T) {
 		t.Error(d)
 	}
 }
+
+// TestRefresh forgets a snapshot only where it is shown to be gone.
+func TestRefresh(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t, "9.2")
+	snapshots := map[string]*protocol.Resource{}
+	for _, name := range []string{"deleted", "replaced", "last"} {
+		snapshots[name] = lab.Manage(t, kind)
+		apply(t, lab, snapshots[name], named(protocol.Object{"name": name}))
+	}
+	refresh := func(name string, kept bool, says string) {
+		t.Helper()
+		lab.NextRun(t)
+		if d := snapshots[name].Refresh(t); !d.Mention(says) || (snapshots[name].State != nil) != kept {
+			t.Errorf("%s is %v in state: %s", name, snapshots[name].State, d)
+		}
+	}
+
+	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodDelete, path+"/deleted", nil))
+	mend := lab.Spoil(t, pvelab.Fault{Path: path, Times: -1, Status: http.StatusForbidden, Text: "Permission check failed"})
+	refresh("deleted", true, "look at the snapshot deleted")
+	mend()
+	refresh("deleted", false, "Somebody else has deleted it.")
+
+	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodDelete, path+"/replaced", nil))
+	lab.Clock().Skew(1e12)
+	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, path, byhand.Params{"snapname": "replaced"}))
+	refresh("replaced", false, "is another one")
+
+	protocol.Must(t, lab.Hand.Destroy(t.Context(), 20000))
+	refresh("last", false, "So is its guest.")
+}
+
+// TestImport takes an identity, and says what is wrong with an id.
+func TestImport(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t, "9.2")
+	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, path, byhand.Params{"snapname": "before"}))
+	for id, says := range map[string]string{"20000": "names no snapshot", "web/before": "names no snapshot", "20000/after": "has no snapshot of that name"} {
+		_, d := lab.Import(t, kind, id, nil)
+		d.Says(t, says)
+	}
+	imported, d := lab.Import(t, kind, "", named(nil))
+	if len(d) != 0 {
+		t.Fatal(d)
+	}
+	imported.WantEmpty(t, named(nil))
+}

@@ -1,0 +1,24 @@
+package privileges
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+)
+
+// TestRefused names what PVE asked for, or what the token was found to lack where PVE does
+// not say. Either way the error stays a refusal.
+func TestRefused(t *testing.T) {
+	t.Parallel()
+	named := &apierrors.Error{Status: http.StatusForbidden, Message: "Permission check failed (/vms/9001, VM.Audit)"}
+	bare := &apierrors.Error{Status: http.StatusForbidden, Message: "Permission check failed"}
+	found := &LackError{Err: bare, Lacks: []Lack{{Path: "/vms/100", Privilege: "VM.Allocate"}}}
+	for err, want := range map[error]string{named: "/vms/9001 [VM.Audit] true", found: "/vms/100 [VM.Allocate] true", bare: " [] false"} {
+		path, privileges, ok := Refused(fmt.Errorf("make the VM: %w", err))
+		if got := fmt.Sprintf("%s %v %t", path, privileges, ok); got != want || !apierrors.IsPermission(err) {
+			t.Errorf("%v: %q, want a refusal with %q", err, got, want)
+		}
+	}
+}

@@ -1,0 +1,46 @@
+package proxmox_test
+
+import (
+	"net/http"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/pvelab"
+)
+
+// cluster is a lab with the client under test, and a hand that prepares what it finds.
+type cluster struct {
+	*proxmox.Client
+	lab  *pvelab.Lab
+	hand *byhand.Hand
+}
+
+func newCluster(t *testing.T, version string) cluster {
+	t.Helper()
+	c := cluster{lab: labtest.Start(t, pvelab.Options{Version: version, Speed: 500})}
+	id, secret := c.lab.Token("full")
+	var err error
+	c.hand, err = byhand.New(c.lab.URL(), id, secret, c.lab.CAPEM())
+	pvetest.NoError(t, err)
+	c.Client, err = proxmox.New(proxmox.Options{Connection: proxmox.Connection{
+		Endpoint: c.lab.URL(), TokenID: id, TokenSecret: secret, CAPEM: c.lab.CAPEM(), Clock: pvetest.NewIdleClock(),
+	}})
+	pvetest.NoError(t, err)
+	return c
+}
+
+func (c cluster) post(t *testing.T, path string, params byhand.Params) {
+	t.Helper()
+	pvetest.NoError(t, c.hand.Call(t.Context(), http.MethodPost, path, params, nil))
+}
+
+// forbid has the lab refuse a path, and no other that was forbidden before.
+func (c cluster) forbid(t *testing.T, path string) {
+	t.Helper()
+	c.lab.Faults().Clear()
+	_, err := c.lab.Faults().Add(pvelab.Fault{Path: "^" + path + "$", Times: -1, Status: http.StatusForbidden, Text: "Permission check failed"})
+	pvetest.NoError(t, err)
+}

@@ -1,0 +1,88 @@
+package proxmox_test
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/pvetest"
+)
+
+// TestHABinding: only a strict rule binds a guest, and before PVE 9 only a restricted group.
+func TestHABinding(t *testing.T) {
+	t.Parallel()
+	labtest.EachVersion(t, func(t *testing.T, version string) {
+		c := newCluster(t, version)
+		for strict, name := range []string{"loose", "strict"} {
+			vmid := 500 + strict
+			sid := proxmox.HASID(proxmox.KindVM, vmid)
+			pvetest.NoError(t, c.hand.CreateVM(t.Context(), "pve1", vmid, byhand.Params{}))
+			if version == "8.4" {
+				c.post(t, "/cluster/ha/groups", byhand.Params{"group": name, "nodes": "pve1:2,pve2", "restricted": strict})
+				c.post(t, "/cluster/ha/resources", byhand.Params{"sid": sid, "state": "ignored", "group": name})
+				continue
+			}
+			c.post(t, "/cluster/ha/resources", byhand.Params{"sid": sid, "state": "ignored"})
+			c.post(t, "/cluster/ha/rules", byhand.Params{"rule": name, "type": "node-affinity", "resources": sid, "nodes": "pve1:2,pve2", "strict": strict})
+		}
+		for vmid, name := range map[int]string{500: "", 501: "strict"} {
+			binding, err := c.HA.Binding(t.Context(), proxmox.KindVM, vmid)
+			if err != nil || binding.Name != name || !binding.Allows("pve1") || binding.Allows("pve3") != (name == "") {
+				t.Errorf("%d is bound by %+v, %v", vmid, binding, err)
+			}
+		}
+	})
+}
+
+// TestBackupConfig reads the notes of the guest in a backup, and only the disks that are in it.
+func TestBackupConfig(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, "9.2")
+	const notes = "owner: Zoë\n100 % ours"
+	pvetest.NoError(t, c.hand.CreateVM(t.Context(), "pve1", 500, byhand.Params{"description": notes, "scsi0": "local-lvm:1", "scsi1": "local-lvm:1,backup=0"}))
+	pvetest.NoError(t, c.hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/vzdump", byhand.Params{"vmid": 500, "storage": "local"}))
+	backups, err := c.View.Files(t.Context(), "pve1", "local", "backup")
+	i := slices.IndexFunc(backups, func(backup proxmox.Volume) bool { return proxmox.OwnerOf(backup.VolID) == "500" })
+	if i < 0 {
+		t.Fatalf("the backups are %v, %v", backups, err)
+	}
+	config, err := c.Storage.BackupConfig(t.Context(), "pve1", backups[i].VolID)
+	pvetest.NoError(t, err)
+	if has := config.Current; config.Kind != proxmox.KindVM || has["description"] != notes || has["scsi0"] == "" || has["scsi1"] != "" {
+		t.Errorf("it holds a %s with %q", config.Kind, has)
+	}
+}
+
+// TestNetworkConfig tells of an interface that is not applied yet, and that it waits.
+func TestNetworkConfig(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, "9.2")
+	c.post(t, "/nodes/pve2/network", byhand.Params{"iface": "vmbr77", "type": "bridge"})
+	for node, waits := range map[string]bool{"pve1": false, "pve2": true} {
+		config, err := c.View.NetworkConfig(t.Context(), node)
+		if err != nil || (config.Interface("vmbr77") != nil) != waits || strings.Contains(config.Waiting, "vmbr77") != waits {
+			t.Errorf("%s has %+v, %v", node, config, err)
+		}
+	}
+}
+
+// TestExpected: what this run makes counts as being there, on the nodes that it is made on.
+func TestExpected(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, "9.2")
+	c.post(t, "/pools", byhand.Params{"poolid": "there"})
+	c.View.Expect("pool", "planned")
+	c.View.Expect("bridge", "vmbr77", "pve2")
+	for pool, want := range map[string]bool{"there": true, "planned": true, "vmbr77": false} {
+		if exists, err := c.View.PoolExists(t.Context(), pool); err != nil || exists != want {
+			t.Errorf("pool %s exists: %t, %v", pool, exists, err)
+		}
+	}
+	if c.View.Expects("bridge", "vmbr77", "pve1") || !c.View.Expects("bridge", "vmbr77", "pve2") {
+		t.Error("the bridge is not expected on pve2 alone")
+	}
+}
