@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"regexp"
 	"strconv"
 	"strings"
 )
@@ -244,14 +243,13 @@ func (h *Hand) list(ctx context.Context, node, kind string) ([]Guest, error) {
 	return guests, err
 }
 
-var overAnother = regexp.MustCompile(`does not exist|Could not open|command socket`)
-
-// List reads a list of guests or of what storages hold. It asks again where a guest, of
-// anybody, was destroyed or stopped while PVE made the list: that fails then as a whole.
+// List reads a list of guests or of what storages hold. It asks again after a 500: a list
+// fails as a whole, in many wordings, when anybody's guest is destroyed or stopped meanwhile.
 func (h *Hand) List(ctx context.Context, path string, params Params, out any) error {
 	for tries := 20; ; tries-- {
 		err := h.Call(ctx, http.MethodGet, path, params, out)
-		if err == nil || tries == 0 || !overAnother.MatchString(err.Error()) {
+		var answer *StatusError
+		if tries == 0 || !errors.As(err, &answer) || answer.Status != http.StatusInternalServerError {
 			return err
 		}
 	}

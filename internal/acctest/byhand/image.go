@@ -18,7 +18,7 @@ type Image struct {
 // Images lists the ISO images of a storage.
 func (h *Hand) Images(ctx context.Context, node, storage string) ([]Image, error) {
 	var images []Image
-	err := h.Call(ctx, http.MethodGet, "/nodes/"+node+"/storage/"+storage+"/content", Params{"content": "iso"}, &images)
+	err := h.List(ctx, "/nodes/"+node+"/storage/"+storage+"/content", Params{"content": "iso"}, &images)
 	return images, err
 }
 
