@@ -238,6 +238,7 @@ func TestFenceLapses(t *testing.T) {
 		proof, err = Prove(t.Context(), b.client, f)
 		pvetest.NoError(t, err)
 		wantState(t, proof, Lapsed, "runs on pve2", "HA wants VM 101 started")
+		b.Faults().HangHA(true) // Or it recovers the VM on another node before the proof.
 		pvetest.NoError(t, b.Faults().NodeOffline("pve2"))
 		proof, err = Prove(t.Context(), b.client, f)
 		pvetest.NoError(t, err)
