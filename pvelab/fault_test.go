@@ -213,7 +213,7 @@ func TestAdminEndpoint(t *testing.T) {
 func TestCounters(t *testing.T) {
 	t.Parallel()
 	l := startLab(t, Options{})
-	c := rootClient(t, l)
+	c := steadyClient(t, l)
 	c.call("GET", "/nodes/pve1/tasks", nil)
 	before := l.Counters().Snapshot()
 	c.call("GET", "/nodes/pve2/tasks", nil)

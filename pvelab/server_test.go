@@ -256,10 +256,44 @@ func TestTicketsExpire(t *testing.T) {
 	}
 }
 
+// steadyClient keeps its connection until the lab ends it. Go's own transport also gives one
+// up when its writer is 50 ms late, as on a busy machine.
+func steadyClient(t *testing.T, l *Lab) *client {
+	t.Helper()
+	c := rootClient(t, l)
+	c.http.Transport = &steadyTransport{t: t, config: roots(t, l)}
+	return c
+}
+
+type steadyTransport struct {
+	t      *testing.T
+	config *tls.Config
+	conn   *tls.Conn
+}
+
+func (s *steadyTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+	if s.conn == nil {
+		conn, err := tls.Dial("tcp", req.URL.Host, s.config)
+		if err != nil {
+			return nil, err
+		}
+		s.t.Cleanup(func() { _ = conn.Close() })
+		s.conn = conn
+	}
+	if err := req.Write(s.conn); err != nil {
+		return nil, err
+	}
+	resp, err := http.ReadResponse(bufio.NewReader(s.conn), req)
+	if err != nil || resp.Close {
+		s.conn = nil
+	}
+	return resp, err
+}
+
 func TestConnectionsAreKeptForAHundredRequests(t *testing.T) {
 	t.Parallel()
 	l := startLab(t, Options{})
-	c := rootClient(t, l)
+	c := steadyClient(t, l)
 	for range keepAlive {
 		c.call("GET", "/cluster/tasks", nil)
 	}
