@@ -145,8 +145,7 @@ func TestPassing(t *testing.T) {
 	if got := count.Requests["GET /nodes/{node}/qemu/{vmid}/config"]; got != 151 || count.Total != 151 {
 		t.Errorf("counted %+v", count)
 	}
-	// Two connections on either side, but on a busy machine Go's transport gives up some more.
-	if direct := lab.Counters().Snapshot(); max(count.Connections, direct.Connections) > 5 || count.Connections < 2 || count.Bytes == 0 {
+	if direct := lab.Counters().Snapshot(); count.Connections != direct.Connections || count.Connections < 2 || count.Bytes == 0 {
 		t.Errorf("counted %+v, the lab %+v", count, direct)
 	}
 	if calls := between.Calls(); !strings.Contains(fmt.Sprint(calls[150]), "GET /nodes/pve1/qemu/4711/config: 500 Configuration file") {
