@@ -1,7 +1,7 @@
 package tables
 
 import (
-	"bufio"
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -14,6 +14,31 @@ import (
 // schemaDir has what PVE's API viewer says of each method, of both versions, as seen from
 // the packages of resources.
 const schemaDir = "../../../pvelab/schema/"
+
+// Declared is what the schema of a major version says of the parameters of some calls, by
+// name. A call is a method and a path, such as "PUT /nodes/{node}/firewall/options". One that
+// the schema lacks fails the test.
+func Declared(t *testing.T, version int, calls ...string) map[string]json.RawMessage {
+	t.Helper()
+	raw, err := os.ReadFile(fmt.Sprintf("%s%d.jsonl", schemaDir, version))
+	must(t, err)
+	declared, found := map[string]json.RawMessage{}, 0
+	for line := range bytes.Lines(raw) {
+		var method struct {
+			Path, Method string
+			Parameters   struct{ Properties map[string]json.RawMessage }
+		}
+		must(t, json.Unmarshal(line, &method))
+		if slices.Contains(calls, method.Method+" "+method.Path) {
+			maps.Copy(declared, method.Parameters.Properties)
+			found++
+		}
+	}
+	if found != len(calls) {
+		t.Fatalf("the schema of PVE %d has %d of the calls %q", version, found, calls)
+	}
+	return declared
+}
 
 // parameter is one of PVE's, with the properties that its value has.
 type parameter struct {
@@ -36,30 +61,12 @@ func (k Table) parameters(t *testing.T, version int) []parameter {
 	must(t, err)
 	var named map[string]map[string]json.RawMessage
 	must(t, json.Unmarshal(raw, &named))
-	file, err := os.Open(fmt.Sprintf("%s%d.jsonl", schemaDir, version))
-	must(t, err)
-	defer func() { must(t, file.Close()) }()
 	found := map[string]parameter{}
-	lines := bufio.NewScanner(file)
-	lines.Buffer(nil, 1<<20)
-	for lines.Scan() {
-		var method struct {
-			Path, Method string
-			Parameters   struct {
-				Properties map[string]struct{ Format json.RawMessage }
-			}
-		}
-		must(t, json.Unmarshal(lines.Bytes(), &method))
-		switch method.Method + " " + method.Path {
-		case "POST /nodes/{node}/" + k.API, "PUT /nodes/{node}/" + k.API + "/{vmid}/config":
-		default:
-			continue
-		}
-		for name, declared := range method.Parameters.Properties {
-			found[name] = parameterOf(t, name, declared.Format, named)
-		}
+	for name, raw := range Declared(t, version, "POST /nodes/{node}/"+k.API, "PUT /nodes/{node}/"+k.API+"/{vmid}/config") {
+		var declared struct{ Format json.RawMessage }
+		must(t, json.Unmarshal(raw, &declared))
+		found[name] = parameterOf(t, name, declared.Format, named)
 	}
-	must(t, lines.Err())
 	return slices.SortedFunc(maps.Values(found), func(a, b parameter) int { return strings.Compare(a.name, b.name) })
 }
 

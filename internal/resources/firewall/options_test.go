@@ -2,15 +2,12 @@ package firewall
 
 import (
 	"encoding/json"
-	"errors"
-	"io/fs"
-	"net/http"
-	"os"
-	"path/filepath"
+	"fmt"
 	"slices"
 	"strconv"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/tables"
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
@@ -22,40 +19,23 @@ type parameter struct {
 	Maximum *int64   `json:"maximum"`
 }
 
-// TestOptionsArePVEs holds the table against PVE's own schema, where that is at
-// hand: no option is missing, and bounds and words are PVE's.
+// TestOptionsArePVEs holds the table against PVE's own schema: no option is missing, and
+// bounds and words are PVE's.
 func TestOptionsArePVEs(t *testing.T) {
 	t.Parallel()
 	paths := map[string]proxmox.FirewallKind{
 		"/cluster/firewall/options": proxmox.FirewallCluster, "/nodes/{node}/firewall/options": proxmox.FirewallNode,
 		"/nodes/{node}/qemu/{vmid}/firewall/options": proxmox.FirewallVM, "/nodes/{node}/lxc/{vmid}/firewall/options": proxmox.FirewallContainer,
 	}
-	for _, version := range []string{"8", "9"} {
-		file := filepath.Join("..", "..", "..", "..", "shared", "pve", "schema-"+version+".json")
-		raw, err := os.ReadFile(file)
-		if errors.Is(err, fs.ErrNotExist) {
-			t.Skipf("no %s: nothing to compare with", file)
-		}
-		must(t, err)
-		var methods []struct {
-			Method, Path string
-			Parameters   struct {
-				Properties map[string]json.RawMessage
-			}
-		}
-		must(t, json.Unmarshal(raw, &methods))
-		for _, method := range methods {
-			kind, wanted := paths[method.Path]
-			if !wanted || method.Method != http.MethodPut {
-				continue
-			}
-			for key, property := range method.Parameters.Properties {
+	for _, version := range []int{8, 9} {
+		for path, kind := range paths {
+			for key, property := range tables.Declared(t, version, "PUT "+path) {
 				if slices.Contains([]string{"node", "vmid", "delete", "digest"}, key) {
 					continue
 				}
 				var p parameter
 				must(t, json.Unmarshal(property, &p))
-				compare(t, "PVE "+version+" "+method.Path+" "+key, optionOf(key), kind, p)
+				compare(t, fmt.Sprintf("PVE %d %s %s", version, path, key), optionOf(key), kind, p)
 			}
 		}
 	}
