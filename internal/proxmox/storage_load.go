@@ -279,7 +279,7 @@ func (s *StorageService) Verify(ctx context.Context, file File, source Source) e
 // looked up where they are nil.
 func (s *StorageService) load(ctx context.Context, to File, from Source, before []Task, progress func(line string)) (by codec.UPID, found bool, err error) {
 	defer s.c.View.dropFiles(to.Storage, 0)
-	lost := 0
+	attempts := 0
 	err = s.c.Retry(ctx, func() (again bool, _ error) {
 		err := s.c.Heavy(ctx, Site{Node: to.Node, Storages: []string{to.Storage}}, func(ctx context.Context) error {
 			if by, err = s.begin(ctx, to, from, before); err != nil {
@@ -288,11 +288,14 @@ func (s *StorageService) load(ctx context.Context, to File, from Source, before 
 			found, err = s.follow(ctx, by, progress)
 			return err
 		})
-		if apierrors.IsLostAnswer(err) {
-			lost++
-			to.Node, before = s.nearer(ctx, to.Node, to.Storage), nil
+		if !apierrors.IsLostAnswer(err) && !apierrors.IsFolderGone(err) {
+			return ctx.Err() == nil && apierrors.MayPass(err), err
 		}
-		return ctx.Err() == nil && lost < storeAttempts && apierrors.MayPass(err), err
+		if apierrors.IsLostAnswer(err) {
+			to.Node = s.nearer(ctx, to.Node, to.Storage)
+		}
+		attempts, before = attempts+1, nil
+		return ctx.Err() == nil && attempts < storeAttempts, err
 	})
 	return by, found, err
 }

@@ -28,6 +28,7 @@ const (
 	loadsOther  = "downloading http://127.0.0.1:8099/tiny.iso to /var/lib/seed/template/iso/a.iso"
 	loadPaths   = `[{"storage":"seed","path":"/var/lib/seed"},{"storage":"local","path":"/var/lib/vz"}]`
 	wrongSum    = "checksum mismatch: got '1af2' != expect '0000'"
+	noFolder    = "download failed: /var/lib/vz/template/iso/a.iso.tmp_dwnl.418: No such file or directory"
 )
 
 var (
@@ -67,6 +68,12 @@ func TestLoad(t *testing.T) {
 		"a wrong checksum": {func(s *recordedPVE) {
 			s.on(loadList, data(`[]`)).on(loadCall, data(`"`+loadTask+`"`)).on(loadStatus, ended(wrongSum))
 		}, 1, false, "checksum mismatch"},
+		"the folder goes meanwhile": {func(s *recordedPVE) {
+			s.on(loadList, data(`[]`)).on(loadCall, data(`"`+loadTask+`"`)).on(loadStatus, ended(noFolder), ended("OK")).on(loadLog, logged(loadsOurs))
+		}, 2, false, ""},
+		"the folder stays away": {func(s *recordedPVE) {
+			s.on(loadList, data(`[]`)).on(loadCall, data(`"`+loadTask+`"`)).on(loadStatus, ended(noFolder))
+		}, storeAttempts, false, "No such file or directory"},
 		"an answer lost, and the task at work": {func(s *recordedPVE) {
 			s.on(loadList, data(`[]`)).on(loadCall, lost()).on(loadTasks, data(`[]`), data(`[]`), data(loadingTask)).on(loadStatus, ended("OK")).on(loadLog, logged(loadsOurs))
 		}, 1, false, ""},

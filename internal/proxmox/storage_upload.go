@@ -59,7 +59,8 @@ func IsStoreRefused(err error) bool {
 	return errors.As(err, &failed) && failed.Refused
 }
 
-// storeAttempts bounds the uploads of one file whose answers were lost.
+// storeAttempts bounds how often one file is loaded where the answer was lost, or the
+// storage's folder was gone.
 const storeAttempts = 5
 
 // Store uploads a file under a name that nobody else uses, waits until it is in
@@ -83,18 +84,21 @@ func (s *StorageService) Store(ctx context.Context, u Upload) (Volume, error) {
 func (s *StorageService) store(ctx context.Context, u Upload, failed *StoreError) (Volume, error) {
 	defer s.c.View.dropFiles(u.Storage, 0)
 	var volume Volume
-	lost := 0
+	attempts := 0
 	err := s.c.Retry(ctx, func() (again bool, _ error) {
 		err := s.upload(ctx, u, failed)
 		if err == nil {
 			volume, err = s.stored(ctx, u)
 			return false, err
 		}
-		if !apierrors.IsLostAnswer(err) {
+		if !apierrors.IsLostAnswer(err) && !apierrors.IsFolderGone(err) {
 			return ctx.Err() == nil && apierrors.MayPass(err), err
 		}
-		if lost++; ctx.Err() != nil || lost >= storeAttempts {
+		if attempts++; ctx.Err() != nil || attempts >= storeAttempts {
 			return false, err
+		}
+		if apierrors.IsFolderGone(err) {
+			return true, err
 		}
 		if found, lookErr := s.stored(ctx, u); lookErr == nil {
 			volume = found

@@ -72,10 +72,9 @@ var (
 	textNoSpace  = regexp.MustCompile(`(?i)no space left on device|not enough (free )?space|insufficient free space` +
 		`|exceeds the size of thin pool|out of space`)
 	// A download leaves a file alone that has its name.
-	textFileTaken = regexp.MustCompile(`refusing to override existing file '|checksum mismatch: got '[^']*' != expect '[^']*', aborting`)
-	// PVE removes a storage's folder with its last file, even under an upload. The next
-	// upload makes it again.
-	textFolderGone = regexp.MustCompile(`import failed: cp: cannot create regular file '[^']*': No such file or directory`)
+	textFileTaken  = regexp.MustCompile(`refusing to override existing file '|checksum mismatch: got '[^']*' != expect '[^']*', aborting`)
+	textFolderGone = regexp.MustCompile(`import failed: cp: cannot create regular file '[^']*': No such file or directory` +
+		`|download failed: /\S+: No such file or directory`)
 	// What was loaded is not what was wanted.
 	textChecksum = regexp.MustCompile(`checksum mismatch: got '[^']*' != expect '[^']*'$`)
 )
@@ -279,6 +278,11 @@ func IsNoSpace(err error) bool { return says(texts(err), textNoSpace) }
 // name.
 func IsFileTaken(err error) bool { return says(reasons(err), textFileTaken) }
 
+// IsFolderGone reports whether an upload or a download found no folder to write to. PVE
+// removes a storage's folder with its last file, and makes it again with the next call,
+// unless the storage has create-subdirs off.
+func IsFolderGone(err error) bool { return says(reasons(err), textFolderGone) }
+
 // IsWrongChecksum reports whether a file that was loaded is not the one that was wanted.
 func IsWrongChecksum(err error) bool { return says(reasons(err), textChecksum) }
 
@@ -336,9 +340,6 @@ func IsTransient(err error) bool {
 // or may not have failed at all: the guest has to be looked at, and the same
 // may be tried again.
 func MayPass(err error) bool {
-	if says(reasons(err), textFolderGone) {
-		return true
-	}
 	return IsLocked(err) || IsLockTimeout(err) || IsNotBegun(err) || IsNoWorker(err) || IsLostAnswer(err)
 }
 

@@ -71,19 +71,15 @@ func TestRecordedRefusals(t *testing.T) {
 // unrecorded are the texts that nobody has had a real node say for the recordings: they
 // are from its sources, or from nodes of others.
 var unrecorded = []string{
-	`got lock request timeout`,
 	`\bFile exists\b`,
 	`got (no|strange) worker upid`,
 	`starting worker failed`,
 	`: Interrupted system call`,
 	`command socket: (Connection reset by peer|Broken pipe)`,
 	`short read on command socket`,
-	`the source CT is running`,
 	`(?i)VM \d+ (qmp|qga) command 'guest-[^']*' failed - `,
 	`(?i)unable to connect to VM \d+ qga socket`,
-	`has wrong type '[^']*' - needs to be`,
 	`no sdn vnet ID specified`,
-	`(?i)no space left on device`,
 	`(?i)not enough (free )?space`,
 	`(?i)insufficient free space`,
 	`(?i)exceeds the size of thin pool`,

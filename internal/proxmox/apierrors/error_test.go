@@ -17,7 +17,7 @@ var predicates = map[string]func(error) bool{
 	"Digest": IsDigestMismatch, "NotImplemented": IsNotImplemented, "NotBegun": IsNotBegun, "NoWorker": IsNoWorker,
 	"Agent": IsAgentUnavailable, "NoStorage": IsNoStorage, "Content": IsContentRefused, "NoBridge": IsNoBridge,
 	"NoSpace": IsNoSpace, "LostAnswer": IsLostAnswer, "NoQuorum": IsNoQuorum, "transient": IsTransient,
-	"FileTaken": IsFileTaken, "WrongChecksum": IsWrongChecksum,
+	"FileTaken": IsFileTaken, "FolderGone": IsFolderGone, "WrongChecksum": IsWrongChecksum,
 }
 
 // TestPredicates holds answers as recorded of PVE against what they mean.

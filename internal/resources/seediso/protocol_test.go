@@ -448,16 +448,22 @@ func TestListOfSeedsFails(t *testing.T) {
 }
 
 // TestFolderGone: somebody deletes the storage's last image, and PVE the folder that the
-// upload was to go to.
+// upload was to go to. On a storage with create-subdirs off it stays away.
 func TestFolderGone(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
-	fault, err := lab.Faults().AddTask(pvelab.TaskFault{
+	gone := pvelab.TaskFault{
 		Type: "imgcopy", Exit: "import failed: cp: cannot create regular file '/var/lib/seeds/template/iso/a.iso': No such file or directory",
-	})
+	}
+	once, err := lab.Faults().AddTask(gone)
 	protocol.Must(t, err)
 	apply(t, lab.Manage(t, "proxmox_seed_iso"), wanted("one", nil))
-	if hits := lab.Faults().Hits(fault); hits != 1 {
-		t.Errorf("%d uploads have failed, not one", hits)
+
+	gone.Times = 6
+	lasting, err := lab.Faults().AddTask(gone)
+	protocol.Must(t, err)
+	lab.Manage(t, "proxmox_seed_iso").Apply(t, wanted("two", nil)).Single(t, "cannot create regular file")
+	if first, second := lab.Faults().Hits(once), lab.Faults().Hits(lasting); first != 1 || second != 5 {
+		t.Errorf("%d and %d uploads have failed, not 1 and 5", first, second)
 	}
 }
