@@ -175,10 +175,12 @@ func (a *admin) clearFaults(w http.ResponseWriter, _ *http.Request) {
 
 func (a *admin) setNode(w http.ResponseWriter, r *http.Request) {
 	body := struct {
-		Online  *bool `json:"online,omitempty"`
-		Cut     *bool `json:"cut,omitempty"`
-		Frozen  *bool `json:"frozen,omitempty"`
-		Restart bool  `json:"restart,omitempty"`
+		Online          *bool `json:"online,omitempty"`
+		Cut             *bool `json:"cut,omitempty"`
+		Frozen          *bool `json:"frozen,omitempty"`
+		CorosyncStopped *bool `json:"corosync_stopped,omitempty"`
+		BootedAlone     *bool `json:"booted_without_corosync,omitempty"`
+		Restart         bool  `json:"restart,omitempty"`
 	}{}
 	err, f, node := decodeStrict(r, &body), a.lab.faults, r.PathValue("node")
 	for _, change := range []struct {
@@ -187,6 +189,8 @@ func (a *admin) setNode(w http.ResponseWriter, r *http.Request) {
 	}{
 		{body.Online, f.NodeOnline, f.NodeOffline},
 		{body.Cut, f.NodeCut, f.NodeJoin},
+		{body.CorosyncStopped, f.StopCorosync, f.NodeJoin},
+		{body.BootedAlone, f.BootWithoutCorosync, f.NodeJoin},
 		{body.Frozen, f.NodeFreeze, f.NodeThaw},
 	} {
 		switch {

@@ -327,7 +327,9 @@ func (l *Lab) proxy(c *call, m *method, raw map[string]any) error {
 		return fail("hostname lookup '%s' failed - failed to get address info for: %s: Temporary failure in name resolution", name, name)
 	}
 	c.node = name
-	if !l.reaches(n) {
+	if all := l.server.lab; name != c.via && all.isPlugged(c.via) && all.isPlugged(name) {
+		c.lab = all.at(name)
+	} else if !l.reaches(n) {
 		return &apiError{status: statusNoRoute, text: "No route to host", bare: true, delay: routeDelay}
 	}
 	if name != c.via {

@@ -37,6 +37,7 @@ func (l *Lab) routeCluster() {
 	l.handle("GET", "/version", versionRead)
 	l.handle("GET", "/cluster", clusterIndex)
 	l.handle("GET", "/cluster/status", clusterStatus)
+	l.handle("GET", "/cluster/config/nodes", corosyncNodes)
 	l.handle("GET", "/cluster/resources", clusterResources)
 	l.handle("GET", "/cluster/nextid", nextID)
 	l.handle("GET", "/cluster/options", optionsRead)
@@ -60,16 +61,17 @@ func clusterIndex(c *call) (any, error) {
 func clusterStatus(c *call) (any, error) {
 	l := c.lab
 	out := []map[string]any{}
-	if l.clusterName != "" {
+	clustered := l.clusterName != "" && l.corosync != corosyncNeverRan
+	if clustered {
 		out = append(out, map[string]any{
 			"type": "cluster", "id": "cluster", "name": l.clusterName,
-			"version": len(l.nodes), "nodes": len(l.nodes), "quorate": boolInt(l.quorate()),
+			"version": len(l.nodes), "nodes": len(l.nodes), "quorate": boolInt(l.seesMost()),
 		})
 	}
-	for _, name := range sortedKeys(l.nodes) {
+	for _, name := range l.members() {
 		n := l.nodes[name]
 		id := n.id
-		if l.clusterName == "" {
+		if !clustered {
 			id = 0
 		}
 		out = append(out, map[string]any{

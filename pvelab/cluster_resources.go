@@ -174,7 +174,7 @@ func clusterResources(c *call) (any, error) {
 		}
 	}
 	if kind == "" || kind == "node" {
-		for _, name := range sortedKeys(l.nodes) {
+		for _, name := range l.members() {
 			entry := l.nodeResource(l.nodes[name], c.can("/nodes/"+name, "Sys.Audit"))
 			entry["cgroup-mode"] = 2
 			out = append(out, entry)
@@ -255,7 +255,7 @@ func (c *call) storageResources() []map[string]any {
 		if !c.can("/storage/"+id, "Datastore.Audit") {
 			continue
 		}
-		for _, name := range sortedKeys(c.lab.nodes) {
+		for _, name := range c.lab.members() {
 			if s := c.lab.storages[id]; s.enabled(name) {
 				out = append(out, c.lab.storageResource(s, name))
 			}
@@ -268,7 +268,7 @@ func (c *call) storageResources() []map[string]any {
 func (c *call) zoneResources() []map[string]any {
 	var out []map[string]any
 	zones := c.lab.runningSDN(zonesFile)
-	for _, name := range sortedKeys(c.lab.nodes) {
+	for _, name := range c.lab.members() {
 		if c.can("/sdn/zones/localnetwork", "SDN.Audit") {
 			out = append(out, c.lab.zoneResource(name, "localnetwork", "ok"))
 		}

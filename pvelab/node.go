@@ -82,7 +82,7 @@ func (l *Lab) routeNodes() {
 
 func nodeList(c *call) (any, error) {
 	out := []map[string]any{}
-	for _, name := range sortedKeys(c.lab.nodes) {
+	for _, name := range c.lab.members() {
 		entry := c.lab.nodeResource(c.lab.nodes[name], c.can("/nodes/"+name, "Sys.Audit"))
 		entry["ssl_fingerprint"] = c.lab.server.fingerprint(name)
 		out = append(out, entry)

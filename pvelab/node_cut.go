@@ -16,7 +16,8 @@ type cutState struct {
 	// cutOff is the cluster as each such node knows it, by the node's name.
 	cutOff map[string]*cut
 	// alone is the node whose view this is, "" in the view of the others.
-	alone string
+	alone    string
+	corosync corosyncState
 }
 
 // cut is what a node that is cut off knows, and since when.

@@ -1,6 +1,8 @@
 package pvelab
 
 import (
+	"errors"
+	"strings"
 	"testing"
 	"time"
 )
@@ -128,4 +130,41 @@ func TestACutNodeFencesItself(t *testing.T) {
 	eventually(t, "the recovery", func() bool {
 		return c.through(l, "pve2").service("vm:100")["state"] == "started"
 	})
+}
+
+// A node without corosync lists nobody as offline, and still hands calls on. The answers are
+// those of a real cluster.
+func TestANodeWithoutCorosync(t *testing.T) {
+	t.Parallel()
+	l, c := vmLab(t, Options{})
+	c.create("vmid=100")
+	l.Clock().Freeze()
+	if err := errors.Join(l.Faults().StopCorosync("pve2"), l.Faults().BootWithoutCorosync("pve3")); err != nil {
+		t.Fatal(err)
+	}
+	stopped, booted := c.through(l, "pve2"), c.through(l, "pve3")
+
+	if got := stopped.must("GET", "/cluster/status"); element(got, "cluster")["quorate"] != 1.0 || element(got, "node/pve1")["online"] != 1.0 {
+		t.Errorf("stopped, the status is %v", got)
+	}
+	if got := status(stopped.must("GET", "/nodes"), "node/pve1"); got != "online" {
+		t.Errorf("stopped, pve1 is %v", got)
+	}
+	for path, want := range map[string]int{"/cluster/status": 1, "/nodes": 1, "/cluster/config/nodes": 3} {
+		if got := booted.must("GET", path).([]any); len(got) != want {
+			t.Errorf("booted without, %s is %v", path, got)
+		}
+	}
+	if got := status(booted.must("GET", "/cluster/resources"), "qemu/100"); got != "unknown" {
+		t.Errorf("booted without, the guest on pve1 is %v", got)
+	}
+	for _, from := range []*client{stopped, booted} {
+		if got := element(from.must("GET", "/cluster/ha/status/current"), "quorum"); got["quorate"] != 0.0 {
+			t.Errorf("HA's status is %v", got)
+		}
+		from.must("GET", "/nodes/pve1/qemu")
+		if a := from.call("POST", "/pools", form("poolid=late")); !strings.Contains(a.reason, "no quorum") {
+			t.Errorf("a write: %d %s", a.status, a.reason)
+		}
+	}
 }

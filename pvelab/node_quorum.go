@@ -6,8 +6,12 @@ import (
 	"strings"
 )
 
-// quorate reports whether more than half of the nodes are there.
-func (l *Lab) quorate() bool {
+// quorate reports whether the cluster file system has quorum.
+func (l *Lab) quorate() bool { return l.seesMost() && l.corosync == corosyncRuns }
+
+// seesMost reports whether more than half of the nodes were there when the members last
+// changed.
+func (l *Lab) seesMost() bool {
 	online := 0
 	for _, n := range l.nodes {
 		online += boolInt(n.online)

@@ -126,12 +126,15 @@ func TestFenceNodeHalfDone(t *testing.T) {
 func TestFenceNodeFails(t *testing.T) {
 	t.Parallel()
 
-	// The guests and HA's wishes are read once before anything is stopped.
+	// The guests and HA's wishes are read once before anything is stopped, and HA's status
+	// once more for the quorum.
+	const ha = "/cluster/ha/status/current"
+	skip := map[string]int{ha: 1}
 	later := func(path string) pvelab.Fault {
-		return pvelab.Fault{Method: "GET", Path: path, Status: http.StatusForbidden, Text: "not any more", Skip: 1}
+		return pvelab.Fault{Method: "GET", Path: path, Status: http.StatusForbidden, Text: "not any more", Skip: 1 + skip[path]}
 	}
 	busy := func(path string) pvelab.Fault {
-		return pvelab.Fault{Method: "GET", Path: path, Status: 596, Text: "Connection timed out", Skip: 1, Times: 1}
+		return pvelab.Fault{Method: "GET", Path: path, Status: 596, Text: "Connection timed out", Skip: 1 + skip[path], Times: 1}
 	}
 	for name, test := range map[string]struct {
 		action Action
@@ -140,9 +143,9 @@ func TestFenceNodeFails(t *testing.T) {
 		says string
 	}{
 		"the guests cannot be listed": {StopGuests, later("/nodes/pve2/qemu"), "not any more"},
-		"HA cannot be asked":          {StopGuests, later("/cluster/ha/status/current"), "not any more"},
+		"HA cannot be asked":          {StopGuests, later(ha), "not any more"},
 		"the node is busy":            {StopGuests, busy("/nodes/pve2/lxc"), ""},
-		"HA's node is busy":           {StopGuests, busy("/cluster/ha/status/current"), ""},
+		"HA's node is busy":           {StopGuests, busy(ha), ""},
 		"the node is not shut down":   {Shutdown, broken("POST", "/nodes/pve2/status"), "something broke"},
 		"that answer is lost":         {Shutdown, pvelab.Fault{Method: "POST", Path: "/nodes/pve2/status", Drop: pvelab.DropAfter, Times: 1}, ""},
 	} {
@@ -215,7 +218,9 @@ func TestProveNodeFails(t *testing.T) {
 	for _, path := range []string{
 		"/cluster/status", "/nodes/pve2/qemu", "/access/permissions", "/cluster/ha/status/current", "/nodes/pve2/qemu/101/pending",
 	} {
-		id, err := b.Faults().Add(broken("GET", path))
+		lasting := broken("GET", path)
+		lasting.Times = -1
+		id, err := b.Faults().Add(lasting)
 		pvetest.NoError(t, err)
 		if _, err := Prove(t.Context(), b.client, f); err == nil || !strings.Contains(err.Error(), "something broke") {
 			t.Errorf("%s: %v", path, err)

@@ -287,6 +287,7 @@ func (b *fenceBench) proves(t *testing.T, f Request, state State, calls map[stri
 	// Each proof begins with the standing of the node that answers.
 	calls = maps.Clone(calls)
 	calls["GET /cluster/status"]++
+	calls["GET /cluster/ha/status/current"]++
 	before := b.Counters().Snapshot()
 	proof, err := Prove(t.Context(), b.client, f)
 	pvetest.NoError(t, err)

@@ -10,6 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/pvelab"
 )
 
 // or is the client with another endpoint to fall back on.
@@ -24,15 +25,26 @@ func (b *fenceBench) or(t *testing.T, node string) *proxmox.Client {
 }
 
 // TestNothingIsProvenWithoutQuorum has guests made, moved and started behind the back of
-// a node that is cut off.
+// a node that is cut off, or has no corosync.
 func TestNothingIsProvenWithoutQuorum(t *testing.T) {
 	t.Parallel()
 
-	for _, token := range []string{"full", "counted"} {
-		t.Run(token, func(t *testing.T) {
+	for name, test := range map[string]struct {
+		lose func(*pvelab.Faults, string) error
+		// counted is for a token without Sys.Audit on /, which counts the nodes.
+		counted, fiveMinutesLater bool
+	}{
+		"cut":                       {lose: (*pvelab.Faults).NodeCut},
+		"cut, counted":              {lose: (*pvelab.Faults).NodeCut, counted: true},
+		"corosync stopped":          {lose: (*pvelab.Faults).StopCorosync},
+		"corosync stopped, counted": {lose: (*pvelab.Faults).StopCorosync, counted: true, fiveMinutesLater: true},
+		"booted without":            {lose: (*pvelab.Faults).BootWithoutCorosync},
+		"booted without, counted":   {lose: (*pvelab.Faults).BootWithoutCorosync, counted: true},
+	} {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			b := newFenceBench(t, "9.2")
-			if token == "counted" {
+			b := newFenceBench(t, "9.2", swiftly)
+			if test.counted {
 				denied("/cluster/status")(t, b)
 			}
 			b.vm(t, "pve3", 101, nil)
@@ -44,7 +56,10 @@ func TestNothingIsProvenWithoutQuorum(t *testing.T) {
 				t.Fatalf("before the cut: %+v (%v)", proof, err)
 			}
 
-			pvetest.NoError(t, b.Faults().NodeCut("pve3"))
+			pvetest.NoError(t, test.lose(b.Faults(), "pve3"))
+			if test.fiveMinutesLater {
+				untilUnheard(t, cut)
+			}
 			pvetest.NoError(t, b.Faults().MoveConfig(101, "pve1"))
 			b.vm(t, "pve1", 20001, byhand.Params{"description": ours(20001)})
 			pvetest.NoError(t, b.admin.Task(t.Context(), http.MethodPost, pvetest.VMPath("pve1", 101, "status", "start"), nil))
@@ -74,6 +89,21 @@ func TestNothingIsProvenWithoutQuorum(t *testing.T) {
 			pvetest.NoError(t, either.Pools.Create(t.Context(), "late", ""))
 		})
 	}
+}
+
+// untilUnheard waits until the client's node has forgotten what the two others told.
+func untilUnheard(t *testing.T, c *proxmox.Client) {
+	t.Helper()
+
+	for range 6000 {
+		nodes, err := c.Nodes.List(t.Context())
+		pvetest.NoError(t, err)
+		if nodes[0].Status == "unknown" && nodes[1].Status == "unknown" {
+			return
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
+	t.Fatal("the others stay online")
 }
 
 // TestAStrangerIsProven: the node that is cut off still has a guest of others under the

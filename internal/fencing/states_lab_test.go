@@ -97,10 +97,10 @@ func fenceCases() []fenceCase {
 		}}, Lapsed, []string{"on node pve3 now", "runs on pve3"}, proxmox.CheckNode + " " + CheckStopped},
 		{"a container's id now", stop, []deed{gone, containerByHand(101)}, Unknown, []string{"is no VM any more"}, CheckKind},
 		{"its node is offline", stop, []deed{offline}, Unknown, []string{"only another path"}, CheckStopped},
-		{"its status is not answered for", stop, []deed{silent(".*/status/current")}, Unknown, []string{"cannot be asked for"}, CheckStopped},
+		{"its status is not answered for", stop, []deed{silent("/nodes/.*/status/current")}, Unknown, []string{"cannot be asked for"}, CheckStopped},
 		{
 			"it is moved between two questions", stop,
-			[]deed{failing(".*/status/current", 500, "Configuration file 'nodes/pve2/qemu-server/101.conf' does not exist")},
+			[]deed{failing("/nodes/.*/status/current", 500, "Configuration file 'nodes/pve2/qemu-server/101.conf' does not exist")},
 			Unknown,
 			[]string{"cannot be asked for"},
 			CheckStopped,

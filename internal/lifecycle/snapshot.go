@@ -63,6 +63,18 @@ func FindSnapshot(ctx context.Context, c *proxmox.Client, config *proxmox.GuestC
 	return all[i], true, nil
 }
 
+// SeekSnapshot is [FindSnapshot] where it has to be proven that the snapshot is gone, or
+// not the one that is meant.
+func SeekSnapshot(
+	ctx context.Context, c *proxmox.Client, config *proxmox.GuestConfig, name string, isMeant func(proxmox.Snapshot) bool,
+) (found proxmox.Snapshot, exists bool, err error) {
+	_, err = c.Seek(ctx, func(ctx context.Context) (_ bool, err error) {
+		found, exists, err = FindSnapshot(ctx, c, config, name)
+		return exists && isMeant(found), err
+	})
+	return found, exists, err
+}
+
 // DescribeSnapshot changes a snapshot's description.
 func DescribeSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name, description string) error {
 	_, err := perform(ctx, c, guest, nil, func(own *proxmox.Owned) error {
@@ -77,7 +89,7 @@ func DeleteSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest,
 	same = true
 	service := c.Guests(guest.GuestKind())
 	_, err := performAt(ctx, c, proxmox.Site{Node: guest.Node}, guest, nil, func(own *proxmox.Owned) error {
-		found, exists, err := FindSnapshot(ctx, c, own.Config(), name)
+		found, exists, err := SeekSnapshot(ctx, c, own.Config(), name, isMeant)
 		if same = !exists || isMeant(found); err != nil || !exists || !same {
 			return err
 		}

@@ -7,6 +7,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/pvelab"
 )
 
 // TestPlansWithoutQuorum: through a node that is cut off, what is there stays, and nothing
@@ -14,8 +15,7 @@ import (
 func TestPlansWithoutQuorum(t *testing.T) {
 	t.Parallel()
 
-	file := filepath.Join(t.TempDir(), "tools.iso")
-	protocol.Must(t, os.WriteFile(file, []byte("tools"), 0o600))
+	file := isoFile(t)
 	for kind, config := range map[string]protocol.Object{
 		"proxmox_vm":        {"name": "web", "template": 9000},
 		"proxmox_pool":      {"name": "web"},
@@ -27,8 +27,7 @@ func TestPlansWithoutQuorum(t *testing.T) {
 	} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
-			lab := protocol.NewLab(t, New("test")(), "full", protocol.Object{"vmid_range": protocol.Object{"first": 20000, "last": 20099}, "defaults": protocol.Object{"node": "pve1"}})
-			protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 20000, byhand.Params{"description": "terraform-proxmox-uid=5f0c1f3e-6a7b-4c8d-9e0f-112233445566/20000"}))
+			lab := labWithVM(t)
 			made := lab.Manage(t, kind)
 			if said := made.Apply(t, config).Errors(); len(said) != 0 {
 				t.Fatal(said)
@@ -48,4 +47,63 @@ func TestPlansWithoutQuorum(t *testing.T) {
 			said.Errors().Says(t, "no quorum")
 		})
 	}
+}
+
+// TestMadeSinceIsKept: a node without corosync lists no node as offline, and lacks all that
+// the others have made since. Nothing of that is taken for gone.
+func TestMadeSinceIsKept(t *testing.T) {
+	t.Parallel()
+
+	for kind, config := range map[string]protocol.Object{
+		"proxmox_vm":       {"name": "web", "template": 9000, "node": "pve2", "storage": "shared-nfs"},
+		"proxmox_pool":     {"name": "web"},
+		"proxmox_snapshot": {"vmid": 20000, "name": "before"},
+		"proxmox_firewall": {"scope": protocol.Object{"security_group": "web"}, "foreign": true},
+		"proxmox_image":    {"node": "pve2", "storage": "late", "content": "iso", "source_file": isoFile(t)},
+	} {
+		for how, lose := range map[string]func(*pvelab.Faults, string) error{
+			"stopped": (*pvelab.Faults).StopCorosync, "booted without": (*pvelab.Faults).BootWithoutCorosync,
+		} {
+			t.Run(kind+"/"+how, func(t *testing.T) {
+				t.Parallel()
+				lab := labWithVM(t)
+				protocol.Must(t, lose(lab.Faults(), "pve1"))
+				protocol.Must(t, lab.Faults().MoveConfig(20000, "pve2"))
+				protocol.Must(t, lab.Faults().MoveConfig(9000, "pve2"))
+				lab.Through(t, "pve2")
+				storage := protocol.Object{"name": "late", "content": []any{"iso"}, "dir": protocol.Object{"path": "/srv/late"}}
+				made := lab.Manage(t, kind)
+				if said := append(lab.Manage(t, "proxmox_storage").Apply(t, storage), made.Apply(t, config)...).Errors(); len(said) != 0 {
+					t.Fatal(said)
+				}
+				if kind == "proxmox_vm" {
+					protocol.Must(t, lab.Faults().MoveConfig(20001, "pve3"))
+				}
+
+				lab.Through(t, "pve1")
+				if said := made.Refresh(t); len(said.Errors()) != 0 || made.State == nil {
+					t.Fatalf("it is not kept: %s", said)
+				}
+				lab.Through(t, "pve1", "pve2")
+				if said := made.Refresh(t); len(said) != 0 || made.State == nil {
+					t.Fatalf("it is not found through another endpoint: %s", said)
+				}
+			})
+		}
+	}
+}
+
+func isoFile(t *testing.T) string {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "tools.iso")
+	protocol.Must(t, os.WriteFile(file, []byte("tools"), 0o600))
+	return file
+}
+
+// labWithVM has VM 20000 on pve1, which is the provider's.
+func labWithVM(t *testing.T) *protocol.Lab {
+	t.Helper()
+	lab := protocol.NewLab(t, New("test")(), "full", protocol.Object{"vmid_range": protocol.Object{"first": 20000, "last": 20099}, "defaults": protocol.Object{"node": "pve1"}})
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 20000, byhand.Params{"description": "terraform-proxmox-uid=5f0c1f3e-6a7b-4c8d-9e0f-112233445566/20000"}))
+	return lab
 }

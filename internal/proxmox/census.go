@@ -47,7 +47,7 @@ func (c *Client) census(ctx context.Context) (Census, error) {
 	if err != nil {
 		return Census{}, err
 	}
-	found, nodes := Census{places: make(map[int]int, len(resources)), storages: map[nodeStorage]string{}, pools: map[string]bool{}}, map[string]string{}
+	found, nodes := Census{places: make(map[int]int, len(resources)), storages: map[nodeStorage]string{}, pools: map[string]bool{}}, nodeStatuses{}
 	for _, r := range resources {
 		switch r.Type {
 		case "pool":
@@ -73,21 +73,12 @@ func (c *Client) census(ctx context.Context) (Census, error) {
 		}
 	}
 	slices.Sort(found.reserved)
-	if _, proving := wire.ProvingSince(ctx); !proving && !mostOnline(nodes) {
+	nodes.addUnlisted(found.Guests)
+	if !wire.IsProving(ctx) && !nodes.mostOnline() {
 		// The node that answered may be cut off: this takes one that has quorum.
 		return c.census(c.Proving(ctx))
 	}
 	return found, nil
-}
-
-func mostOnline(nodes map[string]string) bool {
-	offline := 0
-	for _, status := range nodes {
-		if status == nodeOffline {
-			offline++
-		}
-	}
-	return offline == 0 || 2*offline < len(nodes)
 }
 
 // Offers reports whether the cluster's list says that a node reaches a storage,

@@ -13,6 +13,7 @@ import (
 	"context"
 	"net/url"
 	"strings"
+	"sync"
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -53,6 +54,9 @@ type Client struct {
 	ofTemplates bool
 	limits      *limiter
 	wire        *wire.Client
+	// standalone are the endpoints whose nodes are known to be in no cluster, awaited those
+	// that have had their time to hear of the others.
+	standalone, awaited sync.Map
 }
 
 // New checks the options and builds a client. It makes no request. All

@@ -67,6 +67,11 @@ func (s *recordedPVE) on(call string, replies ...reply) *recordedPVE {
 	return s
 }
 
+// standalone is how a node says that it is in no cluster.
+var standalone = map[string]string{
+	"GET /cluster/status": `[{"type":"node","name":"pve1","online":1,"local":1}]`, "GET /cluster/ha/status/current": `[{"type":"quorum","quorate":1}]`,
+}
+
 func data(json string) reply { return reply{status: http.StatusOK, data: json} }
 
 func failure(status int, text string) reply { return reply{status: status, text: text} }
@@ -81,7 +86,7 @@ func (s *recordedPVE) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	call := r.Method + " " + strings.TrimPrefix(r.URL.Path, "/api2/json")
 	if s.isQuorate(call) {
-		data(`[{"type":"node","name":"pve1","online":1,"local":1}]`).write(w)
+		data(standalone[call]).write(w)
 		return
 	}
 	s.mu.Lock()
@@ -101,7 +106,7 @@ func (s *recordedPVE) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (s *recordedPVE) isQuorate(call string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return call == "GET /cluster/status" && len(s.answers[call]) == 0
+	return standalone[call] != "" && len(s.answers[call]) == 0
 }
 
 func (a reply) write(w http.ResponseWriter) {

@@ -110,6 +110,7 @@ func (s *FirewallService) Names(ctx context.Context, scope FirewallScope) ([]Fir
 func (s *FirewallService) NamedBy(ctx context.Context, scope FirewallScope, names []FirewallName) (map[FirewallName][]string, error) {
 	scopes := []FirewallScope{scope}
 	if !scope.OfGuest() {
+		ctx = s.c.Proving(ctx) // That nobody names it is believed.
 		var err error
 		if scopes, err = s.scopes(ctx); err != nil {
 			return nil, err

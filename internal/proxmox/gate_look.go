@@ -15,8 +15,8 @@ const lookRounds = 4
 // the guest is, or that it is gone.
 func (g *Gate) Look(ctx context.Context, guest Guest) (Sight, error) {
 	s, err := g.find(ctx, guest)
-	if err == nil && s.standing == Stranger && !g.c.wire.AnswersWithQuorum(ctx) {
-		// That would mean that our guest is no more, which is to be proven.
+	if err == nil && (s.standing == Stranger || s.standing == Unreadable) && !g.c.wire.AnswersWithQuorum(ctx) {
+		// A node without quorum may have another guest under the id, or list none.
 		s, err = g.find(g.c.Proving(ctx), guest)
 	}
 	if apierrors.IsNoQuorum(err) {

@@ -20,6 +20,17 @@ import (
 // A node that is cut off learns it after some 15 seconds (corosync's time-outs).
 // Nothing can start elsewhere sooner: the others learn it no earlier, and HA waits a
 // minute more.
+//
+// A node without corosync has no quorum either, and does not look it. Where corosync has
+// stopped, the others stay online in its lists, and are unknown after five minutes; and
+// /cluster/status goes on saying "quorate", since PVE's workers keep that until the
+// members change. Where the node has booted without corosync, it answers as one that is
+// in no cluster. HA's status alone looks at the cluster file system each time, with or
+// without HA in use.
+
+// broadcastWait is how long a node may take to hear of the others: pvestatd tells the
+// cluster every ten seconds.
+const broadcastWait = 15 * time.Second
 
 // standingTimeout bounds the question how a node stands, which it answers from memory.
 const standingTimeout = 30 * time.Second
@@ -30,17 +41,26 @@ const standingTimeout = 30 * time.Second
 func (c *Client) Proving(ctx context.Context) context.Context { return c.wire.Proving(ctx) }
 
 // CheckQuorum returns a [*apierrors.NoQuorumError] if endpoints answer, and the node of
-// none has quorum, as far as the shared list of the cluster tells. That nobody answers is
-// for the next call to tell.
+// none has quorum, as far as the shared list of the cluster and earlier proofs tell. That
+// nobody answers is for the next call to tell.
 func (v *View) CheckQuorum(ctx context.Context) error {
 	if _, err := v.Census(ctx); apierrors.IsNoQuorum(err) {
 		return err
 	}
-	return nil
+	return v.c.wire.CheckQuorum(ctx)
 }
 
 // CheckQuorum is the same, asked of the nodes themselves and now.
-func (c *Client) CheckQuorum(ctx context.Context) error { return c.wire.CheckQuorum(ctx) }
+func (c *Client) CheckQuorum(ctx context.Context) error { return c.wire.CheckQuorum(c.Proving(ctx)) }
+
+// Seek calls look, and once more as a proof where that finds nothing: a node without
+// quorum lacks what was made since it lost the others.
+func (c *Client) Seek(ctx context.Context, look func(context.Context) (there bool, err error)) (there bool, err error) {
+	if there, err = look(ctx); there || err != nil {
+		return there, err
+	}
+	return look(c.Proving(ctx))
+}
 
 // askStanding asks an endpoint how its node stands, and whether it belongs to the
 // cluster that was configured.
@@ -57,11 +77,9 @@ func (c *Client) askStanding(ctx context.Context, on wire.Endpoint) (wire.Member
 	case apierrors.IsPermission(err) && want != "":
 		return m, fmt.Errorf("cannot tell which cluster %s belongs to, which needs Sys.Audit on /: %w", on.Host, err)
 	case apierrors.IsPermission(err):
-		err = countNodes(bounded, on, &m)
-	case err == nil && want != "" && !status.Is(want):
-		return m, &apierrors.ClusterMismatchError{Endpoint: on.Host, Want: want, Got: status.Identity()}
+		err = c.countNodes(bounded, on, &m)
 	case err == nil:
-		readStatus(status, on, &m)
+		err = c.readStatus(bounded, status, on, &m)
 	}
 	if err != nil && ctx.Err() == nil && bounded.Err() != nil {
 		err = &apierrors.ConnectionError{Method: http.MethodGet, Path: path.String(), Endpoint: on.Host, Err: err}
@@ -69,31 +87,116 @@ func (c *Client) askStanding(ctx context.Context, on wire.Endpoint) (wire.Member
 	return m, err
 }
 
-func readStatus(status ClusterStatus, on wire.Endpoint, m *wire.Membership) {
+// readStatus believes a status that says no quorum. Any other is checked, but that of a
+// node in no cluster only once.
+func (c *Client) readStatus(ctx context.Context, status ClusterStatus, on wire.Endpoint, m *wire.Membership) error {
+	if _, known := c.standalone.Load(on.Host); status.Quorate && (status.Name != "" || !known) {
+		var live HAStatus
+		err := on.Get(ctx, at("cluster", "ha", "status", "current"), &live)
+		switch _, answered := apierrors.Answer(err); {
+		case err != nil && (!answered || apierrors.IsTransient(err)):
+			return err
+		case err != nil: // HA's files are broken, which is not to stop all proofs.
+		case !live.Quorate:
+			m.NoQuorum = &apierrors.NoQuorumError{Endpoint: on.Host, NoCorosync: true}
+			return nil
+		case status.Name == "":
+			c.standalone.Store(on.Host, true)
+		}
+	}
+	if want := c.options.Cluster; want != "" && !status.Is(want) {
+		return &apierrors.ClusterMismatchError{Endpoint: on.Host, Want: want, Got: status.Identity()}
+	}
 	for _, node := range status.Nodes {
 		if !node.Online {
 			m.Offline = append(m.Offline, node.Name)
 		}
 	}
 	if !status.Quorate {
-		m.NoQuorum = &apierrors.NoQuorumError{Endpoint: on.Host, Online: len(status.Nodes) - len(m.Offline), All: len(status.Nodes)}
+		all := len(status.Nodes)
+		m.NoQuorum = &apierrors.NoQuorumError{Endpoint: on.Host, Online: all - len(m.Offline), All: all, NoCorosync: len(m.Offline) == 0}
 	}
+	return nil
 }
 
 // countNodes is for a token without Sys.Audit on /, which sees the nodes and not
 // whether those that are online make a quorum: it takes most of them then.
-func countNodes(ctx context.Context, on wire.Endpoint, m *wire.Membership) error {
-	var nodes []Node
-	if err := on.Get(ctx, at("nodes"), &nodes); err != nil {
+func (c *Client) countNodes(ctx context.Context, on wire.Endpoint, m *wire.Membership) error {
+	nodes, err := c.heardNodes(ctx, on)
+	if err != nil {
 		return err
 	}
-	for _, node := range nodes {
-		if !node.Online() {
-			m.Offline = append(m.Offline, node.Node)
+	for node, status := range nodes {
+		if status == nodeOffline {
+			m.Offline = append(m.Offline, node)
 		}
 	}
-	if online := len(nodes) - len(m.Offline); 2*online <= len(nodes) {
-		m.NoQuorum = &apierrors.NoQuorumError{Endpoint: on.Host, Online: online, All: len(nodes), Counted: true}
+	if _, known := c.standalone.Load(on.Host); len(nodes) == 1 && !known {
+		var guests []Resource
+		if err := on.Get(ctx, at("cluster", "resources"), &guests); err != nil {
+			return err
+		}
+		if nodes.addUnlisted(guests); len(nodes) == 1 {
+			c.standalone.Store(on.Host, true)
+		}
+	}
+	if !nodes.mostOnline() {
+		m.NoQuorum = &apierrors.NoQuorumError{Endpoint: on.Host, Online: nodes.online(), All: len(nodes), Counted: true}
 	}
 	return nil
+}
+
+// heardNodes lists the nodes. One that has just booted has heard nothing of the others
+// yet: each endpoint is given the time for that once.
+func (c *Client) heardNodes(ctx context.Context, on wire.Endpoint) (nodeStatuses, error) {
+	for begun := c.Clock.Now(); ; {
+		var listed []Node
+		if err := on.Get(ctx, at("nodes"), &listed); err != nil {
+			return nil, err
+		}
+		nodes, present := nodeStatuses{}, 0
+		for _, node := range listed {
+			if nodes[node.Node] = node.Status; node.Online() {
+				present++
+			}
+		}
+		if _, waited := c.awaited.Load(on.Host); waited || nodes.mostOnline() || 2*present <= len(nodes) {
+			return nodes, nil
+		}
+		if c.Clock.Now().Sub(begun) > broadcastWait {
+			c.awaited.Store(on.Host, true)
+			return nodes, nil
+		}
+		if err := c.Clock.Sleep(ctx, time.Second); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// nodeStatuses are the statuses of the nodes by name, as one of them tells.
+type nodeStatuses map[string]string
+
+// online counts the nodes that were heard of lately, and at least the one that tells.
+func (n nodeStatuses) online() int {
+	count := 0
+	for _, status := range n {
+		if status == nodeOnline {
+			count++
+		}
+	}
+	return max(1, count)
+}
+
+func (n nodeStatuses) mostOnline() bool { return 2*n.online() > len(n) }
+
+// addUnlisted adds the nodes that guests are on, where a node lists itself alone.
+func (n nodeStatuses) addUnlisted(resources []Resource) {
+	if len(n) != 1 {
+		return
+	}
+	for _, r := range resources {
+		if r.VMID != 0 && n[r.Node] == "" {
+			n[r.Node] = statusUnknown
+		}
+	}
 }

@@ -1,6 +1,7 @@
 package proxmox
 
 import (
+	"net/http"
 	"testing"
 	"time"
 
@@ -22,5 +23,63 @@ func TestAProofThatLasts(t *testing.T) {
 	clock.advance(time.Minute)
 	if free, err := c.Cluster.VMIDFree(ctx, 100); free || !apierrors.IsNoQuorum(err) {
 		t.Errorf("a minute later: free %t (%v)", free, err)
+	}
+}
+
+// TestCountingAfterABoot: a node that has just booted lists the others as unknown until they
+// have told it their figures. One whose corosync has stopped does so for good.
+func TestCountingAfterABoot(t *testing.T) {
+	t.Parallel()
+
+	const (
+		unheard = `[{"node":"pve1","status":"online"},{"node":"pve2","status":"unknown"},{"node":"pve3","status":"unknown"}]`
+		heard   = `[{"node":"pve1","status":"online"},{"node":"pve2","status":"online"},{"node":"pve3","status":"unknown"}]`
+	)
+	counting := func(nodes ...reply) (*recordedPVE, *Client) {
+		pve := newRecordedPVE(t).on("GET /cluster/status", failure(http.StatusForbidden, "Permission check failed (/, Sys.Audit)")).on("GET /nodes", nodes...)
+		return pve, pve.client(t, func(o *Options) { o.Clock = newFakeClock() })
+	}
+	pve, c := counting(data(unheard), data(unheard), data(heard))
+	if err := c.CheckQuorum(t.Context()); err != nil || pve.count("GET /nodes") != 3 {
+		t.Errorf("after a boot: %v, %v", err, pve.calls())
+	}
+
+	pve, c = counting(data(unheard))
+	first := c.CheckQuorum(t.Context())
+	waited := pve.count("GET /nodes")
+	second := c.CheckQuorum(t.Context())
+	if !apierrors.IsNoQuorum(first) || !apierrors.IsNoQuorum(second) || waited < 15 || pve.count("GET /nodes") > waited+2 {
+		t.Errorf("without corosync: %v, then %v; asked %d times, then %d", first, second, waited, pve.count("GET /nodes")-waited)
+	}
+}
+
+// TestStandaloneIsAskedOnce: that a node is in no cluster takes a second question, one time.
+func TestStandaloneIsAskedOnce(t *testing.T) {
+	t.Parallel()
+
+	pve, clock := newRecordedPVE(t).on("GET /cluster/ha/status/current", data(`[{"type":"quorum","quorate":1}]`)), newFakeClock()
+	c := pve.client(t, func(o *Options) { o.Clock = clock })
+	for range 3 {
+		if err := c.CheckQuorum(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		clock.advance(time.Minute)
+	}
+	if n := pve.count("GET /cluster/ha/status/current"); n != 1 {
+		t.Errorf("HA's status is read %d times", n)
+	}
+}
+
+// TestQuorumWhereHAFails: broken files of HA leave the cluster's status as the word on the
+// quorum. No answer at all leaves none.
+func TestQuorumWhereHAFails(t *testing.T) {
+	t.Parallel()
+
+	for status, proven := range map[int]bool{http.StatusInternalServerError: true, http.StatusBadGateway: false} {
+		pve := newRecordedPVE(t).on("GET /cluster/nextid", data(`"100"`)).on("GET /cluster/ha/status/current", failure(status, "not now"))
+		c := pve.client(t, func(o *Options) { o.Clock = newFakeClock() })
+		if free, err := c.Cluster.VMIDFree(t.Context(), 100); free != proven || (err == nil) != proven {
+			t.Errorf("after %d: free %t (%v)", status, free, err)
+		}
 	}
 }

@@ -30,8 +30,9 @@ func stillPVE(b *testing.B) *httptest.Server {
 		pending[pvetest.VMPath("pve1", vmid, "pending")] = pendingText(b, vmid)
 	}
 	answers := map[string]string{
-		"/cluster/status":    `{"data":[{"type":"node","name":"pve1","online":1,"local":1}]}`,
-		"/cluster/resources": `{"data":[` + strings.Join(list, ",") + `]}`, "/nodes/pve1/qemu": `{"data":[` + strings.Join(live, ",") + `]}`,
+		"/cluster/ha/status/current": `{"data":[{"type":"quorum","quorate":1}]}`,
+		"/cluster/status":            `{"data":[{"type":"node","name":"pve1","online":1,"local":1}]}`,
+		"/cluster/resources":         `{"data":[` + strings.Join(list, ",") + `]}`, "/nodes/pve1/qemu": `{"data":[` + strings.Join(live, ",") + `]}`,
 	}
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		path := strings.TrimPrefix(r.URL.Path, "/api2/json")

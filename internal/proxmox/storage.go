@@ -111,12 +111,17 @@ func (s *StorageService) Status(ctx context.Context, node, storage string) (Node
 
 // Content lists the volumes of a storage, of one kind of content or, with "",
 // of all. It needs Datastore.Audit or Datastore.AllocateSpace; volumes of
-// guests that the token may not read are left out.
+// guests that the token may not read are left out. That the storage does not exist
+// is believed only of a node with quorum.
 func (s *StorageService) Content(ctx context.Context, node, storage, content string) ([]Volume, error) {
 	query := url.Values{}
 	setGiven(query, "content", content)
 	var volumes []Volume
-	err := s.c.get(ctx, at("nodes", node, "storage", storage, "content"), query, &volumes)
+	path := at("nodes", node, "storage", storage, "content")
+	err := s.c.get(ctx, path, query, &volumes)
+	if apierrors.IsNoStorage(err) {
+		err = s.c.get(s.c.Proving(ctx), path, query, &volumes)
+	}
 	return volumes, err
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
 // viewLife is how long what was read is good for.
@@ -51,6 +52,8 @@ type anyKey interface{ of() viewPlace }
 type viewEntry struct {
 	*sharedRead
 	start time.Time
+	// proven is set where it was read as part of a proof.
+	proven bool
 }
 
 func newView(c *Client) *View {
@@ -293,14 +296,16 @@ func (v *View) dropPermissions() {
 }
 
 // shared reads once for all who ask at the same time or within the view's life.
-// An error is told to those who wait and then forgotten.
+// An error is told to those who wait and then forgotten. A proof takes only what was read
+// for a proof.
 func shared[T any](ctx context.Context, v *View, key viewKey[T], load func(context.Context) (T, error)) (T, error) {
 	v.mu.Lock()
 	now := v.c.Clock.Now()
 	entry, ok := v.entries[key]
-	if !ok || !entry.fresh(key, now) || entry.ended() && entry.err != nil {
+	proving := wire.IsProving(ctx)
+	if !ok || !entry.fresh(key, now) || entry.ended() && entry.err != nil || proving && !entry.proven {
 		v.sweep(now)
-		entry = &viewEntry{beginRead(ctx, nil, load), now}
+		entry = &viewEntry{beginRead(ctx, nil, load), now, proving}
 		v.entries[key] = entry
 	}
 	v.mu.Unlock()

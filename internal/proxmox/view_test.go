@@ -52,6 +52,7 @@ func TestOffers(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t).on(resourcesCall, data(`[
 		{"type":"node","node":"pve1","status":"online"},{"type":"node","node":"pve2","status":"offline"},{"type":"node","node":"pve3","status":"unknown"},
+		{"type":"node","node":"pve5","status":"online"},{"type":"node","node":"pve6","status":"online"},
 		{"type":"storage","node":"pve1","storage":"nfs","status":"available","content":"images,rootdir","shared":1},
 		{"type":"storage","node":"pve2","storage":"nfs","status":"available","content":"images,rootdir","shared":1},
 		{"type":"storage","node":"pve3","storage":"nfs","status":"available","content":"images,rootdir","shared":1},

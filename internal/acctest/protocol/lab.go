@@ -67,6 +67,18 @@ func (l *Lab) NextRun(t testing.TB) {
 	}
 }
 
+// Through is [Lab.NextRun] with the endpoints of some nodes, in that order.
+func (l *Lab) Through(t testing.TB, node string, fallbacks ...string) {
+	t.Helper()
+
+	others := []any{}
+	for _, each := range fallbacks {
+		others = append(others, l.NodeURL(each))
+	}
+	l.config["endpoint"], l.config["fallback_endpoints"] = l.NodeURL(node), others
+	l.NextRun(t)
+}
+
 // ByRoot has the provider sign in as root@pam, from whom PVE takes more than from any
 // token.
 func (l *Lab) ByRoot(t testing.TB) {

@@ -105,7 +105,11 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	defer cancel()
 
 	imported, _ := framework.GetPrivate[bool](ctx, req.Private, privateImported, &resp.Diagnostics)
-	found, there, err := r.Kind.find(ctx, client, state, true)
+	var found proxmox.Object
+	there, err := client.Seek(ctx, func(ctx context.Context) (there bool, err error) {
+		found, there, err = r.Kind.find(ctx, client, state, true)
+		return there, err
+	})
 	switch {
 	case apierrors.IsUnavailable(err) && !imported:
 		framework.AddWarning(&resp.Diagnostics, "look at "+r.Kind.called(state)+"; its last known state is kept", err)
@@ -171,7 +175,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	defer cancel()
 
 	action := "delete " + r.Kind.called(state)
-	found, there, err := r.Kind.find(ctx, client, state, false)
+	found, there, err := r.Kind.find(client.Proving(ctx), client, state, false)
 	if err == nil && !there {
 		err = r.Kind.after(ctx, client, state)
 	}

@@ -166,9 +166,14 @@ type NoQuorumError struct {
 	Online, All int
 	// Counted is set where the token may not ask for the quorum itself.
 	Counted bool
+	// NoCorosync is set where the node does not know whom it is in touch with.
+	NoCorosync bool
 }
 
 func (e *NoQuorumError) Error() string {
+	if e.NoCorosync {
+		return fmt.Sprintf("the node at %s has no quorum: it belongs to a cluster, and corosync does not seem to run on it", e.Endpoint)
+	}
 	text := fmt.Sprintf("the node at %s has no quorum: it is in touch with %d of %d nodes, itself among them", e.Endpoint, e.Online, e.All)
 	if e.Counted {
 		text += " (whether these are enough all the same, only a token with Sys.Audit on / can tell)"

@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -61,12 +62,18 @@ func Serve(t testing.TB, handler http.Handler) (endpoint string, ca []byte) {
 // Quorate answers for a node that is in no cluster when it is asked for its quorum, and
 // leaves the rest to the handler.
 func Quorate(handler http.Handler) http.Handler {
+	// The client checks that once, by HA's status.
+	var said, checked atomic.Bool
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if CallOf(r) == "GET /cluster/status" {
+		switch call := CallOf(r); {
+		case call == "GET /cluster/status":
+			said.Store(true)
 			Respond(w, On("").Data([]any{map[string]any{"type": "node", "name": "pve1", "online": 1, "local": 1}}))
-			return
+		case call == "GET /cluster/ha/status/current" && said.Load() && !checked.Swap(true):
+			Respond(w, On("").Data([]any{map[string]any{"type": "quorum", "quorate": 1}}))
+		default:
+			handler.ServeHTTP(w, r)
 		}
-		handler.ServeHTTP(w, r)
 	})
 }
 

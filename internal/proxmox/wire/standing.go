@@ -57,24 +57,22 @@ type provingKey struct{}
 // gone or stopped: they are answered by a node that said no earlier than now that it
 // has quorum, or fail with a [*NoQuorumError].
 func (c *Client) Proving(ctx context.Context) context.Context {
-	if _, already := ProvingSince(ctx); already {
+	if IsProving(ctx) {
 		return ctx
 	}
 	return context.WithValue(ctx, provingKey{}, c.options.Clock.Now())
 }
 
-// ProvingSince is when a proof began that a call is part of.
-func ProvingSince(ctx context.Context) (began time.Time, proving bool) {
-	began, proving = ctx.Value(provingKey{}).(time.Time)
-	return began, proving
-}
+// IsProving reports whether a call is part of a proof.
+func IsProving(ctx context.Context) bool { return ctx.Value(provingKey{}) != nil }
 
 // CheckQuorum returns a [*apierrors.NoQuorumError] if endpoints answer, and the node of none
-// has quorum. That nobody answers is for the next call to tell.
+// has quorum. Outside of a proof only those are asked that are in doubt. That nobody answers
+// is for the next call to tell.
 func (c *Client) CheckQuorum(ctx context.Context) error {
 	var none error
 	for _, index := range c.endpoints.order() {
-		m, err := c.standings.of(c.Proving(ctx), c.endpoints.hosts[index], "")
+		m, err := c.standings.of(ctx, c.endpoints.hosts[index], "")
 		if err == nil && m.NoQuorum == nil {
 			return nil
 		}
@@ -85,10 +83,14 @@ func (c *Client) CheckQuorum(ctx context.Context) error {
 	return none
 }
 
-// AnswersWithQuorum reports whether the node has quorum that answered last.
+// AnswersWithQuorum reports whether what was just read has come from a node with quorum.
+// That is known only while the first endpoint answers: once another does, the change may
+// have come after the read.
 func (c *Client) AnswersWithQuorum(ctx context.Context) bool {
-	last := c.endpoints.hosts[c.endpoints.order()[0]]
-	m, err := c.standings.of(c.Proving(ctx), last, "")
+	if c.endpoints.order()[0] != 0 {
+		return false
+	}
+	m, err := c.standings.of(c.Proving(ctx), c.endpoints.hosts[0], "")
 	return err == nil && m.NoQuorum == nil
 }
 
@@ -135,7 +137,7 @@ type standing struct {
 // to answer through it.
 func (s *standings) of(ctx context.Context, host, node string) (Membership, error) {
 	now := s.clock.Now()
-	since, proving := ProvingSince(ctx)
+	since, proving := ctx.Value(provingKey{}).(time.Time)
 	if !proving && !s.doubted(host) {
 		return Membership{}, nil
 	}

@@ -215,12 +215,8 @@ func (j *job) clear(ctx context.Context) error {
 	if j.scope.Kind != proxmox.FirewallGroup {
 		return j.run(ctx)
 	}
-	groups, err := j.client.Firewall.Groups(ctx)
-	if err != nil {
+	if _, there, err := j.seekGroup(ctx); !there {
 		return err
-	}
-	if _, exists := groups[j.scope.Group]; !exists {
-		return nil
 	}
 	if j.leaving {
 		// Without its rules it would let through, or keep out, whom it should not.

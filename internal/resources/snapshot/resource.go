@@ -124,7 +124,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	var found proxmox.Snapshot
 	var exists bool
 	if err == nil {
-		found, exists, err = lifecycle.FindSnapshot(ctx, client, &proxmox.GuestConfig{Kind: guest.Kind, Node: guest.Node, VMID: vmid}, name)
+		found, exists, err = lifecycle.SeekSnapshot(ctx, client, &proxmox.GuestConfig{Kind: guest.Kind, Node: guest.Node, VMID: vmid}, name, state.is)
 	}
 	switch {
 	case apierrors.IsUnavailable(err), proxmox.HasStanding(err, proxmox.Unreachable):
@@ -134,13 +134,18 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	case !exists:
 		diags.AddWarning(label+" is gone", "Somebody else has deleted it.")
 		resp.State.RemoveResource(ctx)
-	case !state.Created.IsNull() && state.Created.ValueString() != madeAt(found):
+	case !state.is(found):
 		diags.AddWarning(label+" is another one", "Somebody else has deleted it and made one of the same name, which is left alone.")
 		resp.State.RemoveResource(ctx)
 	default:
 		state.take(guest, found)
 		diags.Append(resp.State.Set(ctx, &state)...)
 	}
+}
+
+// is reports whether a snapshot of the model's name is the one that was made.
+func (m *model) is(s proxmox.Snapshot) bool {
+	return m.Created.IsNull() || m.Created.ValueString() == madeAt(s)
 }
 
 // isLost reports whether the guest that the snapshot was of is no more.
@@ -185,9 +190,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	name, same := state.Name.ValueString(), true
 	guest, err := lifecycle.Find(ctx, client, int(state.VMID.ValueInt64()), state.UID.ValueString())
 	if err == nil {
-		same, err = lifecycle.DeleteSnapshot(ctx, client, guest, name, func(s proxmox.Snapshot) bool {
-			return state.Created.IsNull() || state.Created.ValueString() == madeAt(s)
-		})
+		same, err = lifecycle.DeleteSnapshot(ctx, client, guest, name, state.is)
 	}
 	switch {
 	case isLost(err):
