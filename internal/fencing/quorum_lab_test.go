@@ -91,6 +91,39 @@ func TestNothingIsProvenWithoutQuorum(t *testing.T) {
 	}
 }
 
+// TestCountedIsCrossChecked: for five minutes a node whose corosync has stopped passes the
+// count of a token without Sys.Audit. The other nodes know better.
+func TestCountedIsCrossChecked(t *testing.T) {
+	t.Parallel()
+
+	b := newFenceBench(t, "9.2", swiftly)
+	denied("/cluster/status")(t, b)
+	pvetest.NoError(t, b.admin.CreateVM(t.Context(), "pve3", 101, nil))
+	b.Faults().DelayStatd(true)
+	stale, fence := b.through(t, "pve3").client, Request{Action: Stop, Node: "pve3", VMID: 101, Foreign: true}
+	made := proxmox.Guest{VMID: 20001, UID: pvetest.UIDA, Node: "pve3"}
+	if s, err := stale.Gate.Look(t.Context(), made); err != nil || s.Standing() != proxmox.Gone {
+		t.Fatalf("a guest that is nowhere: %v (%v)", s.Standing(), err)
+	}
+
+	pvetest.NoError(t, b.Faults().StopCorosync("pve3"))
+	pvetest.NoError(t, b.Faults().MoveConfig(101, "pve1"))
+	pvetest.NoError(t, b.admin.Task(t.Context(), http.MethodPost, pvetest.VMPath("pve1", 101, "status", "start"), nil))
+	b.vm(t, "pve2", 20001, byhand.Params{"description": ours(20001)})
+	pvetest.NoError(t, stale.CheckQuorum(t.Context()))
+	if proof, err := Prove(t.Context(), stale, fence); err != nil || proof.State != Unknown || !strings.Contains(proof.Reasons[0], "node pve1 has it") {
+		t.Errorf("the fence: %+v (%v)", proof, err)
+	}
+	if s, err := stale.Gate.Look(t.Context(), made); err != nil || s.Standing() != proxmox.Unreachable {
+		t.Errorf("a guest made since: %v (%v)", s.Standing(), err)
+	}
+
+	pvetest.NoError(t, b.Faults().NodeCutUnnoticed("pve1"))
+	if proof, err := Prove(t.Context(), stale, fence); err != nil || proof.State != Unknown || !strings.Contains(proof.Reasons[0], "does not answer") {
+		t.Errorf("the fence, where its node does not answer: %+v (%v)", proof, err)
+	}
+}
+
 // untilUnheard waits until the client's node has forgotten what the two others told.
 func untilUnheard(t *testing.T, c *proxmox.Client) {
 	t.Helper()

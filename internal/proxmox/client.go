@@ -13,7 +13,6 @@ import (
 	"context"
 	"net/url"
 	"strings"
-	"sync"
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -54,16 +53,14 @@ type Client struct {
 	ofTemplates bool
 	limits      *limiter
 	wire        *wire.Client
-	// standalone are the endpoints whose nodes are known to be in no cluster, awaited those
-	// that have had their time to hear of the others.
-	standalone, awaited sync.Map
+	learnt      *learnt
 }
 
 // New checks the options and builds a client. It makes no request. All
 // problems are returned at once, joined, each an [*OptionError].
 func New(o Options) (*Client, error) {
 	o.Limits.Requests = cmp.Or(o.Limits.Requests, defaultRequests)
-	c := &Client{options: o, limits: newLimiter(o.Limits)}
+	c := &Client{options: o, limits: newLimiter(o.Limits), learnt: &learnt{}}
 	var p wire.Problems
 	c.wire = wire.New(o.Connection, o.Limits.Requests, c.askStanding, &p)
 	o.check(&p)
@@ -79,7 +76,7 @@ func New(o Options) (*Client, error) {
 // Templates is the client for templates: it makes, changes and destroys them in the
 // range that the options have for them, and shares all else with c.
 func (c *Client) Templates() *Client {
-	t := &Client{Clock: c.Clock, View: c.View, options: c.options, limits: c.limits, wire: c.wire, ofTemplates: true}
+	t := &Client{Clock: c.Clock, View: c.View, options: c.options, limits: c.limits, wire: c.wire, learnt: c.learnt, ofTemplates: true}
 	t.options.VMIDRange, t.options.LedgerPool = c.options.TemplateRange, ""
 	t.serve()
 	return t

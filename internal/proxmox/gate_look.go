@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
 // lookRounds bounds the search for a guest that moves while it is looked for.
@@ -23,7 +24,13 @@ func (g *Gate) Look(ctx context.Context, guest Guest) (Sight, error) {
 		return Sight{standing: Unreachable, node: guest.Node, detail: err.Error()}, nil
 	}
 	s.read = g.c.Clock.Now()
-	return s, err
+	if proves := s.standing == Gone || s.config != nil && wire.IsProving(ctx); err != nil || !proves {
+		return s, err
+	}
+	if doubt, err := g.c.crossCheck(ctx, guest, s.node); err != nil || doubt != "" {
+		return Sight{standing: Unreachable, node: guest.Node, detail: doubt}, err
+	}
+	return s, nil
 }
 
 func (g *Gate) find(ctx context.Context, guest Guest) (Sight, error) {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -34,6 +36,15 @@ const broadcastWait = 15 * time.Second
 
 // standingTimeout bounds the question how a node stands, which it answers from memory.
 const standingTimeout = 30 * time.Second
+
+// learnt is what asking for the quorum has shown, beyond the answer.
+type learnt struct {
+	// standalone are the endpoints whose nodes are in no cluster, awaited those that have
+	// had their time to hear of the others.
+	standalone, awaited sync.Map
+	// counted are the nodes as they were last counted, nil for a token that need not count.
+	counted atomic.Pointer[nodeStatuses]
+}
 
 // Proving is for calls that something is to be proven by, such as that a guest is
 // gone or stopped: they are answered by a node that said no earlier than now that it
@@ -90,7 +101,7 @@ func (c *Client) askStanding(ctx context.Context, on wire.Endpoint) (wire.Member
 // readStatus believes a status that says no quorum. Any other is checked, but that of a
 // node in no cluster only once.
 func (c *Client) readStatus(ctx context.Context, status ClusterStatus, on wire.Endpoint, m *wire.Membership) error {
-	if _, known := c.standalone.Load(on.Host); status.Quorate && (status.Name != "" || !known) {
+	if _, known := c.learnt.standalone.Load(on.Host); status.Quorate && (status.Name != "" || !known) {
 		var live HAStatus
 		err := on.Get(ctx, at("cluster", "ha", "status", "current"), &live)
 		switch _, answered := apierrors.Answer(err); {
@@ -101,7 +112,7 @@ func (c *Client) readStatus(ctx context.Context, status ClusterStatus, on wire.E
 			m.NoQuorum = &apierrors.NoQuorumError{Endpoint: on.Host, NoCorosync: true}
 			return nil
 		case status.Name == "":
-			c.standalone.Store(on.Host, true)
+			c.learnt.standalone.Store(on.Host, true)
 		}
 	}
 	if want := c.options.Cluster; want != "" && !status.Is(want) {
@@ -131,19 +142,46 @@ func (c *Client) countNodes(ctx context.Context, on wire.Endpoint, m *wire.Membe
 			m.Offline = append(m.Offline, node)
 		}
 	}
-	if _, known := c.standalone.Load(on.Host); len(nodes) == 1 && !known {
+	if _, known := c.learnt.standalone.Load(on.Host); len(nodes) == 1 && !known {
 		var guests []Resource
 		if err := on.Get(ctx, at("cluster", "resources"), &guests); err != nil {
 			return err
 		}
 		if nodes.addUnlisted(guests); len(nodes) == 1 {
-			c.standalone.Store(on.Host, true)
+			c.learnt.standalone.Store(on.Host, true)
 		}
 	}
 	if !nodes.mostOnline() {
 		m.NoQuorum = &apierrors.NoQuorumError{Endpoint: on.Host, Online: nodes.online(), All: len(nodes), Counted: true}
+		return nil
 	}
+	c.learnt.counted.Store(&nodes)
 	return nil
+}
+
+// crossCheck is for a proof that a guest is on a node, or with "" on none, where the quorum
+// was only counted. A node whose corosync has just stopped passes the count, but it still
+// hands calls on: the other nodes are asked whether they have the guest.
+func (c *Client) crossCheck(ctx context.Context, guest Guest, node string) (doubt string, err error) {
+	counted := c.learnt.counted.Load()
+	if counted == nil || len(*counted) == 1 {
+		return "", nil
+	}
+	for other, status := range *counted {
+		if other == node || status == nodeOffline {
+			continue
+		}
+		_, err := c.Guests(guest.GuestKind()).Pending(ctx, other, guest.VMID)
+		switch {
+		case err == nil:
+			return "node " + other + " has it, and the node that answers does not know: it seems to have no quorum", nil
+		case apierrors.IsUnavailable(err):
+			return "node " + other + " may have it, and does not answer: " + err.Error(), nil
+		case !apierrors.IsNotFound(err) && !apierrors.IsPermission(err):
+			return "", err
+		}
+	}
+	return "", nil
 }
 
 // heardNodes lists the nodes. One that has just booted has heard nothing of the others
@@ -160,11 +198,11 @@ func (c *Client) heardNodes(ctx context.Context, on wire.Endpoint) (nodeStatuses
 				present++
 			}
 		}
-		if _, waited := c.awaited.Load(on.Host); waited || nodes.mostOnline() || 2*present <= len(nodes) {
+		if _, waited := c.learnt.awaited.Load(on.Host); waited || nodes.mostOnline() || 2*present <= len(nodes) {
 			return nodes, nil
 		}
 		if c.Clock.Now().Sub(begun) > broadcastWait {
-			c.awaited.Store(on.Host, true)
+			c.learnt.awaited.Store(on.Host, true)
 			return nodes, nil
 		}
 		if err := c.Clock.Sleep(ctx, time.Second); err != nil {

@@ -19,22 +19,15 @@ func (j *job) read(ctx context.Context) error {
 		sets:    map[string]map[string]proxmox.FirewallMember{}, aliases: map[string]proxmox.FirewallAlias{}, group: true,
 	}
 	if j.scope.Kind == proxmox.FirewallGroup {
-		var err error
-		if j.cur.comment, j.cur.group, err = j.seekGroup(ctx); !j.cur.group {
+		groups, err := j.client.Firewall.Groups(ctx)
+		if err != nil {
 			return err
+		}
+		if j.cur.comment, j.cur.group = groups[j.scope.Group]; !j.cur.group {
+			return nil
 		}
 	}
 	return sequence(ctx, j.readRules, j.readOptions, j.readSets, j.readAliases, j.readSetComments)
-}
-
-// seekGroup finds the job's security group, or proves that there is none.
-func (j *job) seekGroup(ctx context.Context) (comment string, there bool, err error) {
-	there, err = j.client.Seek(ctx, func(ctx context.Context) (there bool, _ error) {
-		groups, err := j.client.Firewall.Groups(ctx)
-		comment, there = groups[j.scope.Group]
-		return there, err
-	})
-	return comment, there, err
 }
 
 func (j *job) readRules(ctx context.Context) (err error) {

@@ -102,7 +102,10 @@ func (j *job) has(ctx context.Context, all bool) (ruleset, error) {
 			return ruleset{}, err
 		}
 	}
-	err = j.read(ctx)
+	_, err = j.client.Seek(ctx, func(ctx context.Context) (there bool, err error) {
+		err = j.read(ctx)
+		return j.cur.group, err
+	})
 	if apierrors.IsUnavailable(err) && j.scope.OfGuest() {
 		// The node is away, but the file is the cluster's.
 		err = sequence(ctx, j.elsewhere, j.read)

@@ -215,8 +215,12 @@ func (j *job) clear(ctx context.Context) error {
 	if j.scope.Kind != proxmox.FirewallGroup {
 		return j.run(ctx)
 	}
-	if _, there, err := j.seekGroup(ctx); !there {
+	groups, err := j.client.Firewall.Groups(j.client.Proving(ctx))
+	if err != nil {
 		return err
+	}
+	if _, exists := groups[j.scope.Group]; !exists {
+		return nil
 	}
 	if j.leaving {
 		// Without its rules it would let through, or keep out, whom it should not.
