@@ -79,6 +79,7 @@ func TestACutNodeKnowsWhatItKnew(t *testing.T) {
 func TestACutThatNobodyHasNoticed(t *testing.T) {
 	t.Parallel()
 	l, c := vmLab(t, Options{})
+	l.Faults().DelayStatd(true) // Else what pve3 has told grows old.
 	if err := l.Faults().NodeCutUnnoticed("pve3"); err != nil {
 		t.Fatal(err)
 	}
@@ -138,7 +139,7 @@ func TestANodeWithoutCorosync(t *testing.T) {
 	t.Parallel()
 	l, c := vmLab(t, Options{})
 	c.create("vmid=100")
-	l.Clock().Freeze()
+	l.Faults().DelayStatd(true)
 	if err := errors.Join(l.Faults().StopCorosync("pve2"), l.Faults().BootWithoutCorosync("pve3")); err != nil {
 		t.Fatal(err)
 	}

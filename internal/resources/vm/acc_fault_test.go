@@ -170,11 +170,15 @@ func TestAccVM_nodeLostMidTask(t *testing.T) {
 	process, err := workspace.Start(ctx, "apply", "-auto-approve")
 	acctest.Must(t, err)
 	acctest.Must(t, faults.Reached(ctx, held))
+	asksAfter := func(what string) {
+		before := target.Lab.Counters().Snapshot()
+		eventually(t, "the provider asks after "+what, func() bool {
+			return target.Lab.Counters().Snapshot().Sub(before).Requests["GET /nodes/{node}/tasks/{upid}/status"] > 0
+		})
+	}
+	asksAfter("the task") // The clone's answer has arrived then.
 	acctest.Must(t, faults.NodeOffline("pve1"))
-	before := target.Lab.Counters().Snapshot()
-	eventually(t, "the provider asks after the task that is lost", func() bool {
-		return target.Lab.Counters().Snapshot().Sub(before).Requests["GET /nodes/{node}/tasks/{upid}/status"] > 0
-	})
+	asksAfter("the task that is lost")
 	acctest.Must(t, faults.NodeOnline("pve1"))
 	faults.Release(held)
 	if output, err := process.Wait(); err == nil {
