@@ -99,6 +99,7 @@ func TestCountedIsCrossChecked(t *testing.T) {
 	b := newFenceBench(t, "9.2", swiftly)
 	denied("/cluster/status")(t, b)
 	pvetest.NoError(t, b.admin.CreateVM(t.Context(), "pve3", 101, nil))
+	pvetest.NoError(t, b.admin.CreateVM(t.Context(), "pve3", 20002, nil))
 	b.Faults().DelayStatd(true)
 	stale, fence := b.through(t, "pve3").client, Request{Action: Stop, Node: "pve3", VMID: 101, Foreign: true}
 	made := proxmox.Guest{VMID: 20001, UID: pvetest.UIDA, Node: "pve3"}
@@ -114,8 +115,15 @@ func TestCountedIsCrossChecked(t *testing.T) {
 	if proof, err := Prove(t.Context(), stale, fence); err != nil || proof.State != Unknown || !strings.Contains(proof.Reasons[0], "node pve1 has it") {
 		t.Errorf("the fence: %+v (%v)", proof, err)
 	}
-	if s, err := stale.Gate.Look(t.Context(), made); err != nil || s.Standing() != proxmox.Unreachable {
-		t.Errorf("a guest made since: %v (%v)", s.Standing(), err)
+	pvetest.NoError(t, b.Faults().MoveConfig(20002, "pve2"))
+	pvetest.NoError(t, b.admin.Destroy(t.Context(), 20002))
+	b.vm(t, "pve2", 20002, byhand.Params{"description": ours(20002)})
+	b.vm(t, "pve2", 20003, byhand.Params{"description": ours(20003)})
+	denied("/nodes/[^/]+/qemu/20003/pending")(t, b)
+	for made.VMID = 20001; made.VMID <= 20003; made.VMID++ { // Under a new id, under a stranger's, and in a pool.
+		if s, err := stale.Gate.Look(t.Context(), made); err != nil || s.Standing() != proxmox.Unreachable {
+			t.Errorf("guest %d, made since: %v (%v)", made.VMID, s.Standing(), err)
+		}
 	}
 
 	pvetest.NoError(t, b.Faults().NodeCutUnnoticed("pve1"))

@@ -14,10 +14,15 @@ import (
 // whatever marker of ours it carries.
 func Find(ctx context.Context, c *proxmox.Client, vmid int, uid string) (proxmox.Guest, error) {
 	kind := proxmox.KindVM
-	if listed, ok, err := c.View.Guest(ctx, vmid); err != nil {
+	_, err := c.Seek(ctx, func(ctx context.Context) (bool, error) {
+		listed, there, err := c.View.Guest(ctx, vmid)
+		if there {
+			kind = proxmox.Kind(listed.Type)
+		}
+		return there, err
+	})
+	if err != nil {
 		return proxmox.Guest{}, err
-	} else if ok {
-		kind = proxmox.Kind(listed.Type)
 	}
 	return marked(ctx, c, kind, vmid, uid)
 }

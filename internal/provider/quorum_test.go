@@ -57,7 +57,7 @@ func TestMadeSinceIsKept(t *testing.T) {
 	for kind, config := range map[string]protocol.Object{
 		"proxmox_vm":       {"name": "web", "template": 9000, "node": "pve2", "storage": "shared-nfs"},
 		"proxmox_pool":     {"name": "web"},
-		"proxmox_snapshot": {"vmid": 20000, "name": "before"},
+		"proxmox_snapshot": {"vmid": 20001, "name": "before"},
 		"proxmox_firewall": {"scope": protocol.Object{"security_group": "web"}, "foreign": true},
 		"proxmox_image":    {"node": "pve2", "storage": "late", "content": "iso", "source_file": isoFile(t)},
 	} {
@@ -68,9 +68,17 @@ func TestMadeSinceIsKept(t *testing.T) {
 				t.Parallel()
 				lab := labWithVM(t)
 				protocol.Must(t, lose(lab.Faults(), "pve1"))
-				protocol.Must(t, lab.Faults().MoveConfig(20000, "pve2"))
 				protocol.Must(t, lab.Faults().MoveConfig(9000, "pve2"))
 				lab.Through(t, "pve2")
+				if kind == "proxmox_snapshot" {
+					container := protocol.Object{
+						"hostname": "db", "node": "pve2", "power": "stopped", "template": "local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst",
+						"root_volume": protocol.Object{"storage": "local-lvm", "size_gib": 1},
+					}
+					if said := lab.Manage(t, "proxmox_container").Apply(t, container).Errors(); len(said) != 0 {
+						t.Fatal(said)
+					}
+				}
 				storage := protocol.Object{"name": "late", "content": []any{"iso"}, "dir": protocol.Object{"path": "/srv/late"}}
 				made := lab.Manage(t, kind)
 				if said := append(lab.Manage(t, "proxmox_storage").Apply(t, storage), made.Apply(t, config)...).Errors(); len(said) != 0 {

@@ -24,7 +24,8 @@ func (g *Gate) Look(ctx context.Context, guest Guest) (Sight, error) {
 		return Sight{standing: Unreachable, node: guest.Node, detail: err.Error()}, nil
 	}
 	s.read = g.c.Clock.Now()
-	if proves := s.standing == Gone || s.config != nil && wire.IsProving(ctx); err != nil || !proves {
+	lost := s.standing == Gone || s.standing == Stranger && guest.UID != ""
+	if proves := lost || s.config != nil && wire.IsProving(ctx); err != nil || !proves {
 		return s, err
 	}
 	if doubt, err := g.c.crossCheck(ctx, guest, s.node); err != nil || doubt != "" {

@@ -99,15 +99,17 @@ func (c *Client) askStanding(ctx context.Context, on wire.Endpoint) (wire.Member
 }
 
 // readStatus believes a status that says no quorum. Any other is checked, but that of a
-// node in no cluster only once.
+// node in no cluster only once. Where HA's files are broken, the nodes are counted.
 func (c *Client) readStatus(ctx context.Context, status ClusterStatus, on wire.Endpoint, m *wire.Membership) error {
+	unchecked := false
 	if _, known := c.learnt.standalone.Load(on.Host); status.Quorate && (status.Name != "" || !known) {
 		var live HAStatus
 		err := on.Get(ctx, at("cluster", "ha", "status", "current"), &live)
 		switch _, answered := apierrors.Answer(err); {
 		case err != nil && (!answered || apierrors.IsTransient(err)):
 			return err
-		case err != nil: // HA's files are broken, which is not to stop all proofs.
+		case err != nil:
+			unchecked = true
 		case !live.Quorate:
 			m.NoQuorum = &apierrors.NoQuorumError{Endpoint: on.Host, NoCorosync: true}
 			return nil
@@ -117,6 +119,9 @@ func (c *Client) readStatus(ctx context.Context, status ClusterStatus, on wire.E
 	}
 	if want := c.options.Cluster; want != "" && !status.Is(want) {
 		return &apierrors.ClusterMismatchError{Endpoint: on.Host, Want: want, Got: status.Identity()}
+	}
+	if unchecked {
+		return c.countNodes(ctx, on, m)
 	}
 	for _, node := range status.Nodes {
 		if !node.Online {
@@ -171,17 +176,31 @@ func (c *Client) crossCheck(ctx context.Context, guest Guest, node string) (doub
 		if other == node || status == nodeOffline {
 			continue
 		}
-		_, err := c.Guests(guest.GuestKind()).Pending(ctx, other, guest.VMID)
-		switch {
-		case err == nil:
+		switch has, err := c.hasGuest(ctx, other, guest); {
+		case has:
 			return "node " + other + " has it, and the node that answers does not know: it seems to have no quorum", nil
 		case apierrors.IsUnavailable(err):
 			return "node " + other + " may have it, and does not answer: " + err.Error(), nil
-		case !apierrors.IsNotFound(err) && !apierrors.IsPermission(err):
+		case err != nil:
 			return "", err
 		}
 	}
 	return "", nil
+}
+
+// hasGuest asks a node whether it has a guest. The node that hands the call on checks the
+// rights first, and may not know of the guest's pool: a list is filtered by the other one.
+func (c *Client) hasGuest(ctx context.Context, node string, guest Guest) (bool, error) {
+	_, err := c.Guests(guest.GuestKind()).Pending(ctx, node, guest.VMID)
+	switch {
+	case apierrors.IsNotFound(err):
+		return false, nil
+	case !apierrors.IsPermission(err):
+		return err == nil, err
+	}
+	guests, err := c.View.LiveGuests(c.Proving(ctx), node, guest.GuestKind())
+	_, listed := guests[guest.VMID]
+	return listed, err
 }
 
 // heardNodes lists the nodes. One that has just booted has heard nothing of the others

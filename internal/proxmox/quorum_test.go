@@ -70,16 +70,32 @@ func TestStandaloneIsAskedOnce(t *testing.T) {
 	}
 }
 
-// TestQuorumWhereHAFails: broken files of HA leave the cluster's status as the word on the
-// quorum. No answer at all leaves none.
+// TestQuorumWhereHAFails: with broken files of HA the nodes are counted. No answer at all
+// proves nothing.
 func TestQuorumWhereHAFails(t *testing.T) {
 	t.Parallel()
 
 	for status, proven := range map[int]bool{http.StatusInternalServerError: true, http.StatusBadGateway: false} {
-		pve := newRecordedPVE(t).on("GET /cluster/nextid", data(`"100"`)).on("GET /cluster/ha/status/current", failure(status, "not now"))
+		pve := newRecordedPVE(t).on("GET /cluster/nextid", data(`"100"`)).on("GET /cluster/ha/status/current", failure(status, "not now")).
+			on("GET /nodes", data(`[{"node":"pve1","status":"online"},{"node":"pve2","status":"online"}]`))
 		c := pve.client(t, func(o *Options) { o.Clock = newFakeClock() })
-		if free, err := c.Cluster.VMIDFree(t.Context(), 100); free != proven || (err == nil) != proven {
+		if free, err := c.Cluster.VMIDFree(t.Context(), 100); free != proven || (err == nil) != proven || (pve.count("GET /nodes") == 1) != proven {
 			t.Errorf("after %d: free %t (%v)", status, free, err)
 		}
+	}
+}
+
+// TestAFallbackThatIsAway has no quorum, though nothing speaks against it yet.
+func TestAFallbackThatIsAway(t *testing.T) {
+	t.Parallel()
+
+	pve := newRecordedPVE(t).on(resourcesCall, data(`[]`)).on("GET /cluster/ha/status/current", data(`[{"type":"quorum","quorate":0}]`))
+	away := newRecordedPVE(t).on("GET /cluster/status", lost())
+	c := pve.client(t, func(o *Options) { o.Clock, o.FallbackEndpoints = newFakeClock(), []string{away.URL} })
+	if before := c.View.CheckQuorum(t.Context()); before != nil {
+		t.Fatal(before)
+	}
+	if proof, after := c.CheckQuorum(t.Context()), c.View.CheckQuorum(t.Context()); !apierrors.IsNoQuorum(proof) || !apierrors.IsNoQuorum(after) {
+		t.Errorf("a proof says %v, and a refresh after it %v", proof, after)
 	}
 }

@@ -67,8 +67,8 @@ func (c *Client) Proving(ctx context.Context) context.Context {
 func IsProving(ctx context.Context) bool { return ctx.Value(provingKey{}) != nil }
 
 // CheckQuorum returns a [*apierrors.NoQuorumError] if endpoints answer, and the node of none
-// has quorum. Outside of a proof only those are asked that are in doubt. That nobody answers
-// is for the next call to tell.
+// has quorum. Outside of a proof the first one is asked only if it is in doubt. That nobody
+// answers is for the next call to tell.
 func (c *Client) CheckQuorum(ctx context.Context) error {
 	var none error
 	for _, index := range c.endpoints.order() {
@@ -77,7 +77,7 @@ func (c *Client) CheckQuorum(ctx context.Context) error {
 			return nil
 		}
 		if err == nil {
-			none = m.NoQuorum
+			none, ctx = m.NoQuorum, c.Proving(ctx)
 		}
 	}
 	return none
