@@ -159,8 +159,8 @@ func isNamedOtherwise(ctx context.Context, c *proxmox.Client, r proxmox.Resource
 }
 
 // HeldFor reports whether there is a container by whose name it may hold volumes of
-// the guest, as far as the shared view knows: it costs a refresh no call. One that is
-// listed without its name, as a new one is for ten seconds, may hold any.
+// the guest, as far as the shared view knows: it costs a refresh no call for each guest. Where
+// the cluster lists one without its name, as a new one for ten seconds, its node's list tells.
 func HeldFor(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (bool, error) {
 	resources, err := c.View.Guests(ctx)
 	if err != nil {
@@ -170,7 +170,14 @@ func HeldFor(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (bool,
 	beside, err := c.View.LiveGuests(ctx, guest.Node, proxmox.KindContainer)
 	name := holderName(guest)
 	return slices.ContainsFunc(resources, func(r proxmox.Resource) bool {
-		return mayHold(c, r, guest) && (unnamed(r) || r.Name == name || beside[r.VMID].Name == name)
+		if !mayHold(c, r, guest) {
+			return false
+		}
+		if unnamed(r) {
+			current, err := c.View.Current(ctx, r)
+			return err != nil || current.Name == name
+		}
+		return r.Name == name || beside[r.VMID].Name == name
 	}), err
 }
 

@@ -450,3 +450,28 @@ func TestHolderUnderAFormerName(t *testing.T) {
 		t.Errorf("its node is silent, and %v are taken for all", found)
 	}
 }
+
+// TestNamelessIsNoHolder: the cluster lists a new container without its name. Were that
+// enough for a doubt, the refresh of each other container would list the cluster anew.
+func TestNamelessIsNoHolder(t *testing.T) {
+	t.Parallel()
+
+	lab := startLab(t, "9.2")
+	lab.Faults().DelayStatd(true)
+	holder := holderByHand(t, labClient(t, lab), proxmox.Guest{VMID: 100}, nil)
+	c := labClient(t, lab)
+	if listed, there, err := c.View.Guest(t.Context(), holder.VMID); err != nil || !there || !unnamed(listed) {
+		t.Fatalf("it is listed as %+v, %v", listed, err)
+	}
+	before := lab.Counters().Snapshot().Total
+	for _, node := range []string{"pve2", "pve1"} {
+		for vmid := 100; vmid < 110; vmid++ {
+			if held, err := HeldFor(t.Context(), c, proxmox.Guest{VMID: vmid, Node: node}); err != nil || held != (vmid == 100) {
+				t.Errorf("it may hold volumes of %d on %s: %v, %v", vmid, node, held, err)
+			}
+		}
+	}
+	if calls := lab.Counters().Snapshot().Total - before; calls != 2 {
+		t.Errorf("%d calls, and not one for the list of each node", calls)
+	}
+}
