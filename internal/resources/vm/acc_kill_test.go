@@ -42,12 +42,19 @@ func recovers(t *testing.T, target *acctest.Target, workspace *cli.Workspace, na
 	return acctest.MustRun(t, workspace, "apply", "-auto-approve")
 }
 
-// volumes are the volumes of the test's ids on all storages of all nodes.
+// volumes are the volumes of the test's ids on all storages of all nodes. One on a shared
+// storage is there for each node.
 func volumes(t *testing.T, target *acctest.Target) map[string]int {
+	t.Helper()
+	return volumesOn(t, target, target.Nodes(t)...)
+}
+
+// volumesOn are those of some nodes.
+func volumesOn(t *testing.T, target *acctest.Target, nodes ...string) map[string]int {
 	t.Helper()
 	ctx := context.Background()
 	found := map[string]int{}
-	for _, node := range target.Nodes(t) {
+	for _, node := range nodes {
 		for _, storage := range strings.Fields(target.Here("local-lvm local-zfs shared-nfs")) {
 			var content []struct {
 				VolID string `json:"volid"`

@@ -160,7 +160,7 @@ func TestAccVM_diskFromImageKilled(t *testing.T) {
 	}
 	disk := fmt.Sprintf(`scsi1 = { import_from = %q, size_gib = %d, storage = "local-lvm", on_removal = "destroy" }`, source, max(4, facts.SizeGiB+1))
 	workspace, vm := applied(t, target, config(""))
-	before := len(volumes(t, target))
+	before := len(volumesOn(t, target, target.Node))
 	for skip, more := 0, true; more; skip++ {
 		acctest.Must(t, workspace.Write(config(disk)))
 		acctest.MustRun(t, workspace, "plan", "-out", "update.plan")
@@ -169,11 +169,11 @@ func TestAccVM_diskFromImageKilled(t *testing.T) {
 		}
 		acctest.MustRun(t, workspace, applyArgs...)
 		acctest.EmptyPlan(t, workspace)
-		if after := volumes(t, target); len(after) != before+1 {
+		if after := volumesOn(t, target, target.Node); len(after) != before+1 {
 			t.Errorf("call %d: the volumes are %v", skip, after)
 		}
 		apply(t, workspace, config(""))
-		if after := volumes(t, target); len(after) != before {
+		if after := volumesOn(t, target, target.Node); len(after) != before {
 			t.Errorf("call %d: %v are left", skip, after)
 		}
 	}
