@@ -314,8 +314,11 @@ func (v *View) Snippets(ctx context.Context, node, storage string) ([]Volume, er
 }
 
 // Importable finds a volume that a disk may be a copy of, as the node sees it, with the size
-// that the disk will have.
+// that the disk will have. A [PlannedFile] counts as there; its size may be 0 for unknown.
 func (v *View) Importable(ctx context.Context, node, volid string) (Volume, bool, error) {
+	if file, planned := v.PlannedFile(node, volid); planned {
+		return Volume{VolID: volid, Content: "import", Size: codec.Int(file.DiskSize)}, true, nil
+	}
 	volume, exists, err := v.File(ctx, node, volid)
 	if err != nil || !exists || volume.Content != "import" {
 		return volume, exists, err

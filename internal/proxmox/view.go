@@ -31,6 +31,8 @@ type View struct {
 	swept time.Time
 	// expected is what this run makes.
 	expected map[viewPlace]bool
+	// planned are the files that this run has yet to create.
+	planned map[viewPlace]PlannedFile
 }
 
 // viewKey is the key of what was read as a T, so that nobody else's answer is under it.
@@ -57,7 +59,7 @@ type viewEntry struct {
 }
 
 func newView(c *Client) *View {
-	return &View{c: c, entries: map[anyKey]*viewEntry{}, expected: map[viewPlace]bool{}}
+	return &View{c: c, entries: map[anyKey]*viewEntry{}, expected: map[viewPlace]bool{}, planned: map[viewPlace]PlannedFile{}}
 }
 
 // Guests lists the guests that the token may see, VMs and containers.
