@@ -149,6 +149,9 @@ func (d *containerDraft) checkTemplate(ctx context.Context, c *guests.Checker) {
 	if _, ok := framework.FindStorage(ctx, c.Client, storages, c.Node, storage, "vztmpl", here, d.Diags); !ok {
 		return
 	}
+	if _, planned := c.Client.View.PlannedFile(c.Node, volid); planned {
+		return
+	}
 	_, exists, err := c.Client.Storage.Volume(ctx, c.Node, volid)
 	switch {
 	case err != nil:
