@@ -100,6 +100,8 @@ type Kind struct {
 	Calls *Calls
 	// Check finds what can be known to be wrong before an apply; nil finds nothing.
 	Check func(context.Context, *Change)
+	// Deletion checks an object that is destroyed or replaced.
+	Deletion Deletion
 	// After ends each change, where PVE does nothing before it is told to; nil is none.
 	After func(ctx context.Context, client *proxmox.Client, object settings.Document) error
 }
@@ -111,6 +113,12 @@ type Change struct {
 	// there will be, without values where it is to be deleted.
 	State, Plan settings.Document
 	Diags       *diag.Diagnostics
+	// Deletes is set where the object of the State is destroyed or replaced.
+	Deletes bool
+
+	kind *Kind
+	// found is the object as it was read a moment ago; nil where it was not.
+	found proxmox.Object
 }
 
 // placeholder is an attribute in an ID.

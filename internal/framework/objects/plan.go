@@ -18,21 +18,24 @@ const privateHeld = "held"
 // ModifyPlan plans the object: what is configured, and nothing else. A plan that changes
 // nothing makes no call.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	change := Change{State: settings.Load(ctx, req.State, &resp.Diagnostics), Diags: &resp.Diagnostics}
+	change := Change{State: settings.Load(ctx, req.State, &resp.Diagnostics), Diags: &resp.Diagnostics, kind: r.Kind}
 	config := settings.Load(ctx, req.Config, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
 	if req.Plan.Raw.IsNull() {
+		change.Deletes = true
 		r.check(ctx, &change)
 		return
 	}
+	r.Kind.Settings.CheckTexts(config, change.State, &resp.Diagnostics)
 	change.Plan = config.Clone()
 	planner := settings.Planner{Applied: r.Kind.owned(change.State)}
 	change.Plan.Put(planner.Object(&r.Kind.Settings, path.Empty(), config.Object(), change.State.Object()))
 	change.Plan.Save(ctx, &resp.Plan.Raw, &resp.Diagnostics)
 	if change.State.Exists() {
 		resp.RequiresReplace = append(resp.RequiresReplace, replaced(&r.Kind.Settings, path.Empty(), r.Kind.Types, change.Plan.Values, change.State.Values)...)
+		change.Deletes = len(resp.RequiresReplace) > 0
 	}
 	held, _ := framework.GetPrivate[string](ctx, req.Private, privateHeld, &resp.Diagnostics)
 	if change.State.Exists() {
@@ -43,7 +46,11 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		return
 	}
 	r.check(ctx, &change)
-	if !change.State.Exists() && held != r.Kind.id(change.Plan) {
+	switch {
+	case change.State.Exists():
+	case held == r.Kind.id(change.Plan):
+		r.checkForcedReplacement(ctx, &change)
+	default:
 		r.checkNew(ctx, &change)
 	}
 }
@@ -62,8 +69,28 @@ func (r *Resource) check(ctx context.Context, change *Change) {
 	if !object.Exists() {
 		object = change.State
 	}
-	if r.Kind.use(object).Check(ctx, change.Client, change.Diags) && r.Kind.Check != nil {
+	if !r.Kind.use(object).Check(ctx, change.Client, change.Diags) {
+		return
+	}
+	if r.Kind.Check != nil {
 		r.Kind.Check(ctx, change)
+	}
+	if change.Deletes {
+		r.Kind.checkDeletion(ctx, change)
+	}
+}
+
+// checkForcedReplacement checks the deletion of an object that is tainted, or named by -replace
+// or replace_triggered_by. The CLI plans these without their state, so the object is read.
+func (r *Resource) checkForcedReplacement(ctx context.Context, change *Change) {
+	if r.Kind.IsAlways() || change.Client == nil || change.Diags.HasError() || r.Kind.id(change.Plan) == "" {
+		return
+	}
+	found, there, _ := r.Kind.find(ctx, change.Client, change.Plan, true) // Delete reports an error, and checks again.
+	if there {
+		old := *change
+		old.State, old.found, old.Deletes = r.Kind.read(change.Plan, found, false, change.Diags), found, true
+		r.Kind.checkDeletion(ctx, &old)
 	}
 }
 
@@ -116,6 +143,7 @@ func (r *Resource) checkNew(ctx context.Context, change *Change) {
 		change.Diags.AddAttributeWarning(path.Root(r.Kind.IDNames()[0]), fmt.Sprintf("The %s is there, and is made anew", r.Kind.called(change.Plan)),
 			"A resource has it already. Where that is this one, which is tainted, it is deleted first; `terraform untaint` keeps it. "+
 				"Where it is another address of the same, a moved block says so, and nothing is made anew.")
+		r.checkForcedReplacement(ctx, change)
 	}
 	framework.AddError(change.Diags, "look whether there is "+r.Kind.called(change.Plan), err)
 	if err == nil && !r.Data.Claim(r.Kind.called(change.Plan)) {

@@ -73,7 +73,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	}
 	told, err := r.Kind.make(ctx, client, config, plan)
 	if apierrors.IsExists(err) {
-		r.Kind.addExists(&resp.Diagnostics, plan)
+		r.Kind.addConflict(ctx, client, plan, err, &resp.Diagnostics)
 		return
 	}
 	lost := apierrors.IsLostAnswer(err) && r.Kind.Told == nil
@@ -188,6 +188,9 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 			"Somebody has changed it, or has made another one of that name: "+strings.Join(changed, ", ")+". Nothing was deleted. Apply again: the plan then shows what there is.")
 		return
 	}
+	if !r.Kind.mayDelete(ctx, client, state, found, &resp.Diagnostics) {
+		return
+	}
 	err = r.Kind.remove(ctx, client, state)
 	if apierrors.IsLostAnswer(err) {
 		unfinished := r.Kind.awaitTasks(ctx, client)
@@ -199,7 +202,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		}
 	}
 	if !apierrors.IsNotFound(err) {
-		framework.AddError(&resp.Diagnostics, action, err)
+		r.Kind.addDeleteError(ctx, client, state, err, &resp.Diagnostics)
 	}
 }
 
@@ -258,6 +261,17 @@ func (k *Kind) setting(name string) *settings.Setting {
 func (k *Kind) owned(state settings.Document) settings.Applied {
 	written := k.Settings.Without(func(s *settings.Setting) bool { return s.Source == settings.Reported })
 	return written.Given(state)
+}
+
+// addConflict explains a creation that PVE refused because something exists. That may be
+// another thing than the object: a default gateway, a keyring, a job with the same target.
+func (k *Kind) addConflict(ctx context.Context, client *proxmox.Client, plan settings.Document, refusal error, diags *diag.Diagnostics) {
+	if _, there, _ := k.find(ctx, client, plan, false); there && !k.IsAlways() {
+		k.addExists(diags, plan)
+		return
+	}
+	diags.AddError("Cannot create "+k.called(plan)+": it conflicts with something that exists",
+		fmt.Sprintf("%v\n\nRemove what Proxmox VE names there, or change the configuration so that the two do not conflict.", refusal))
 }
 
 func (k *Kind) addExists(diags *diag.Diagnostics, plan settings.Document) {

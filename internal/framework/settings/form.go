@@ -130,6 +130,8 @@ func BytesOf(value attr.Value) codec.Size {
 
 // Text is a string.
 type Text struct {
+	// Stored is how PVE stores it.
+	Stored Stored
 	// Fold brings a text into the form in which two are compared; nil when only
 	// the blanks around them make no difference.
 	Fold func(string) string
@@ -165,15 +167,17 @@ func (Text) Null() attr.Value { return types.StringNull() }
 func (Text) Unknown() attr.Value { return types.StringUnknown() }
 
 // Parse reads PVE's text.
-func (Text) Parse(text string) (attr.Value, error) { return types.StringValue(text), nil }
+func (f Text) Parse(text string) (attr.Value, error) {
+	return types.StringValue(f.Stored.Decode(text)), nil
+}
 
 // Print writes PVE's text. What is nothing but blanks PVE keeps as nothing.
-func (Text) Print(value attr.Value) string {
+func (f Text) Print(value attr.Value) string {
 	text := TextOf(value)
 	if strings.TrimSpace(text) == "" {
 		return ""
 	}
-	return text
+	return f.Stored.Encode(text)
 }
 
 // Same reports whether two values mean one thing.
@@ -184,10 +188,11 @@ func (f Text) Same(a, b attr.Value) bool {
 
 // folded is the text as it is compared. PVE drops the blanks around a value.
 func (f Text) folded(value attr.Value) string {
+	text := f.Stored.Decode(TextOf(value))
 	if f.Fold != nil {
-		return f.Fold(TextOf(value))
+		return f.Fold(text)
 	}
-	return strings.TrimSpace(TextOf(value))
+	return strings.TrimSpace(text)
 }
 
 // TextOf is a string value's text, "" for none.
@@ -222,6 +227,8 @@ type ListSpelling struct {
 	// Fold brings an item into the form in which two are compared; nil when
 	// they are compared as they are.
 	Fold func(item string) string
+	// Stored is how PVE stores each item.
+	Stored Stored
 }
 
 // Attribute is the schema of a setting of the form.
@@ -243,7 +250,7 @@ func (TextList) Unknown() attr.Value { return types.ListUnknown(types.StringType
 
 // Parse reads PVE's text.
 func (f TextList) Parse(text string) (attr.Value, error) {
-	items, err := f.Spelling.Split(text)
+	items, err := f.Spelling.Split(f.Spelling.Stored.Decode(text))
 	if err != nil {
 		return nil, err
 	}
@@ -251,7 +258,7 @@ func (f TextList) Parse(text string) (attr.Value, error) {
 }
 
 // Print writes PVE's text.
-func (f TextList) Print(value attr.Value) string { return f.Spelling.Join(f.Spelling.Items(value)) }
+func (f TextList) Print(value attr.Value) string { return f.Spelling.print(value) }
 
 // Same reports whether two values mean one thing.
 func (f TextList) Same(a, b attr.Value) bool {
@@ -280,7 +287,7 @@ func (TextSet) Unknown() attr.Value { return types.SetUnknown(types.StringType) 
 
 // Parse reads PVE's text.
 func (f TextSet) Parse(text string) (attr.Value, error) {
-	items, err := f.Spelling.Split(text)
+	items, err := f.Spelling.Split(f.Spelling.Stored.Decode(text))
 	if err != nil {
 		return nil, err
 	}
@@ -288,7 +295,7 @@ func (f TextSet) Parse(text string) (attr.Value, error) {
 }
 
 // Print writes PVE's text.
-func (f TextSet) Print(value attr.Value) string { return f.Spelling.Join(f.Spelling.Items(value)) }
+func (f TextSet) Print(value attr.Value) string { return f.Spelling.print(value) }
 
 // Same reports whether two values mean one thing.
 func (f TextSet) Same(a, b attr.Value) bool {
@@ -308,13 +315,20 @@ func (s ListSpelling) Items(value attr.Value) []string {
 	return items
 }
 
+// As returns the spelling for items that PVE stores in that way.
+func (s ListSpelling) As(stored Stored) ListSpelling {
+	s.Stored = stored
+	return s
+}
+
+func (s ListSpelling) print(value attr.Value) string { return s.Stored.Encode(s.Join(s.Items(value))) }
+
 func (s ListSpelling) folded(value attr.Value) []string {
 	items := slices.Clone(s.Items(value))
-	if s.Fold == nil {
-		return items
-	}
 	for i := range items {
-		items[i] = s.Fold(items[i])
+		if items[i] = s.Stored.Decode(items[i]); s.Fold != nil {
+			items[i] = s.Fold(items[i])
+		}
 	}
 	return items
 }

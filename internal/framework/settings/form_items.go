@@ -45,7 +45,7 @@ func (f Items) Unknown() attr.Value { return types.SetUnknown(f.Of.ObjectType())
 func (f Items) Parse(text string) (attr.Value, error) {
 	var items []attr.Value
 	for line := range strings.Lines(text) {
-		reader := Reader{Values: map[string]string{"": strings.TrimSpace(line)}, Purpose: Owning}
+		reader := Reader{Values: map[string]string{"": strings.Trim(line, " \t\r\n")}, Purpose: Owning}
 		items = append(items, reader.Object(f.Of, "", nil))
 		if err := reader.Err(); err != nil {
 			return nil, err

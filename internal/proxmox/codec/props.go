@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode"
 )
 
 // Prop is one "key=value" of a property string.
@@ -33,11 +32,15 @@ func (e *PropError) Error() string {
 // where it holds an equals sign.
 func (p Prop) check() error {
 	bare := p.Key == "" && strings.Contains(p.Value, "=")
-	if bare || strings.ContainsAny(p.Key, ",=") || strings.Contains(p.Value, ",") || strings.ContainsFunc(p.String(), unicode.IsControl) {
+	if bare || strings.ContainsAny(p.Key, ",=") || strings.Contains(p.Value, ",") || strings.ContainsFunc(p.String(), isControl) {
 		return &PropError{Value: p.Value}
 	}
 	return nil
 }
+
+// isControl reports whether a character is one of ASCII's control characters. Those of Latin-1
+// are bytes of UTF-8 to PVE, see [ToBytes].
+func isControl(r rune) bool { return r < ' ' || r == 0x7f }
 
 // Props is a property string as it was written: order and unknown keys are
 // kept, so that a rewrite loses no setting.

@@ -1,0 +1,145 @@
+package settings
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// Stored declares how PVE stores a text. Flags combine: OneLine | Bytes. Whitespace around
+// a text never makes a difference, since PVE trims most texts.
+type Stored uint8
+
+// Plain texts come back as they were sent, line breaks included.
+const Plain Stored = 0
+
+const (
+	// OneLine texts hold no line break: PVE rejects it, or drops what follows.
+	OneLine Stored = 1 << iota
+	// NotZero texts cannot be "0", which PVE treats as empty.
+	NotZero
+	// ASCII texts hold nothing else.
+	ASCII
+	// Bytes are written to a file without encoding, and used by programs that expect UTF-8:
+	// paths, commands, LDAP names. They travel as [codec.ToBytes] says.
+	Bytes
+	// Latin1 texts are in such a file too, but are shown to people. Text that Latin-1 can hold is
+	// sent unchanged, so that the web interface shows it; any other travels like [Bytes].
+	Latin1
+	// Percent texts are percent-decoded by PVE when it receives them, and returned decoded.
+	Percent
+)
+
+// Comment is how PVE stores the comment of a section in a configuration file.
+const Comment = OneLine | NotZero
+
+// Encode returns what is sent to PVE for a text.
+func (s Stored) Encode(text string) string {
+	switch {
+	case s&Percent != 0:
+		return codec.PercentEncode(text)
+	case s&Latin1 != 0 && codec.IsLatin1(text):
+		return text
+	case s&(Bytes|Latin1) != 0:
+		return codec.ToBytes(text)
+	}
+	return text
+}
+
+// Decode returns the text that a value in a response stands for.
+func (s Stored) Decode(value string) string {
+	if s&(Bytes|Latin1) == 0 {
+		return value
+	}
+	if text := codec.FromBytes(value); s&Bytes != 0 || !codec.IsLatin1(text) {
+		return text
+	}
+	return value
+}
+
+// problem says why PVE cannot store a text; "" when it can.
+func (s Stored) problem(text string) string {
+	switch {
+	case s&OneLine != 0 && strings.ContainsAny(text, "\r\n"):
+		return "contains a line break, and Proxmox VE stores it in one line. Remove the line break; a heredoc and most files end with one, which trimspace() removes"
+	case s&NotZero != 0 && strings.TrimSpace(text) == "0":
+		return `is "0", which Proxmox VE treats as empty. Use another text, or remove the attribute`
+	case s&ASCII != 0 && strings.ContainsFunc(text, func(r rune) bool { return r > '~' }):
+		return "contains a character outside ASCII, which Proxmox VE rejects or loses there. Use ASCII only"
+	}
+	return ""
+}
+
+// CheckTexts adds an error for each configured text that PVE would reject or lose. A value
+// that the state has already is not sent, and passes.
+func (g *Group) CheckTexts(config, state Document, diags *diag.Diagnostics) {
+	configured := config.Object()
+	g.EachIn(path.Empty(), configured, configured, state.Object(), func(s *Setting, at path.Path, value, held attr.Value) {
+		if s.Source == Local || !IsKnown(value) || IsKnown(held) && (held.Equal(value) || s.Form.Same(held, value)) {
+			return
+		}
+		if problem := s.textProblem(value); problem != "" {
+			diags.AddAttributeError(at, "Proxmox VE cannot store this text", fmt.Sprintf("%s %s.", at, problem))
+		}
+	})
+}
+
+// textProblem says why PVE cannot store the texts of a known value; "" when it can. It never
+// quotes them: they may be secret.
+func (s *Setting) textProblem(value attr.Value) string {
+	var stored Stored
+	var texts []string
+	switch form := s.Form.(type) {
+	case Text:
+		stored, texts = form.Stored, []string{TextOf(value)}
+	case TextSet:
+		stored, texts = form.Spelling.Stored, ItemsOf(value)
+	case TextList:
+		stored, texts = form.Spelling.Stored, ItemsOf(value)
+	case Items:
+		return form.textProblem(value)
+	default:
+		return ""
+	}
+	printed := s.Form.Print(value)
+	if printed == "" {
+		return ""
+	}
+	if i := slices.IndexFunc(texts, func(text string) bool { return stored.problem(text) != "" }); i >= 0 {
+		return stored.problem(texts[i])
+	}
+	if s.Place == nil {
+		return ""
+	}
+	var separator *codec.PropError
+	if _, err := s.Place.Put("", printed); errors.As(err, &separator) {
+		return "contains a comma, a control character or, as the first value of a line, an equals sign. Proxmox VE separates settings by these: remove it"
+	}
+	return ""
+}
+
+// textProblem says why PVE cannot store a text of one of the items.
+func (f Items) textProblem(value attr.Value) string {
+	set, _ := value.(types.Set)
+	for _, item := range set.Elements() {
+		fields := Fields(item)
+		for i := range f.Of.Settings {
+			s := &f.Of.Settings[i]
+			if !IsKnown(fields[s.Name]) {
+				continue
+			}
+			if problem := s.textProblem(fields[s.Name]); problem != "" {
+				return "has a " + s.Name + " that " + problem
+			}
+		}
+	}
+	return ""
+}

@@ -1,0 +1,75 @@
+package codec
+
+import (
+	"fmt"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// PVE writes most configuration files without encoding them, and returns each byte of a file
+// as one character. Text within Latin-1 survives that. A single character above U+00FF makes
+// Perl write the whole file as UTF-8, which encodes every other entry in it a second time.
+
+// IsLatin1 reports whether a text has no character above U+00FF.
+func IsLatin1(text string) bool {
+	return !strings.ContainsFunc(text, func(r rune) bool { return r > unicode.MaxLatin1 })
+}
+
+// ToBytes returns a text with one character for each of its UTF-8 bytes, which PVE stores as
+// those bytes. A text that is in this form already stays as it is.
+func ToBytes(text string) string {
+	if _, is := asUTF8(text); is {
+		return text
+	}
+	chars := make([]rune, len(text))
+	for i := range len(text) {
+		chars[i] = rune(text[i])
+	}
+	return string(chars)
+}
+
+// FromBytes is the inverse of [ToBytes]. A value that is no UTF-8, or that was encoded twice,
+// stays as it is, so that [ToBytes] never gives other bytes for the latter than PVE has.
+func FromBytes(value string) string {
+	text, is := asUTF8(value)
+	if _, twice := asUTF8(text); !is || twice {
+		return value
+	}
+	return text
+}
+
+// Latin1Bytes returns the byte that each character stands for; ok is false for a text outside Latin-1.
+func Latin1Bytes(text string) (bytes string, ok bool) {
+	raw := make([]byte, 0, len(text))
+	for _, r := range text {
+		if r > unicode.MaxLatin1 {
+			return "", false
+		}
+		raw = append(raw, byte(r)) //nolint:gosec // Checked above.
+	}
+	return string(raw), true
+}
+
+// asUTF8 reads characters as bytes; ok is set where they are UTF-8 and not just ASCII.
+func asUTF8(value string) (text string, ok bool) {
+	if utf8.RuneCountInString(value) == len(value) {
+		return "", false
+	}
+	text, ok = Latin1Bytes(value)
+	return text, ok && utf8.ValidString(text)
+}
+
+// PercentEncode escapes what PVE escapes in its files: control characters, the bytes above
+// ASCII, colons and percent signs.
+func PercentEncode(text string) string {
+	var encoded strings.Builder
+	for _, b := range []byte(text) {
+		if b < ' ' || b > '~' || b == ':' || b == '%' {
+			fmt.Fprintf(&encoded, "%%%02X", b)
+		} else {
+			encoded.WriteByte(b)
+		}
+	}
+	return encoded.String()
+}
