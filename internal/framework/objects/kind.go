@@ -100,6 +100,11 @@ type Kind struct {
 	Calls *Calls
 	// Check finds what can be known to be wrong before an apply; nil finds nothing.
 	Check func(context.Context, *Change)
+	// Validate checks a configuration without the cluster; nil finds nothing.
+	Validate func(config settings.Document, diags *diag.Diagnostics)
+	// Verify checks an object that was created or updated, which is the Plan of its change and
+	// is in the state already; nil is no check.
+	Verify func(context.Context, *Change)
 	// Deletion checks an object that is destroyed or replaced.
 	Deletion Deletion
 	// After ends each change, where PVE does nothing before it is told to; nil is none.

@@ -42,6 +42,9 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		held = r.Kind.id(change.State)
 		framework.SetPrivate(ctx, resp.Private, privateHeld, held, &resp.Diagnostics)
 	}
+	if r.Kind.Deletion.allows(change.Plan) && !change.State.Exists() {
+		framework.SetPrivate(ctx, resp.Private, privateAllowed, true, &resp.Diagnostics)
+	}
 	if change.State.Exists() && len(differing(change.Plan, change.State))+len(differing(change.State, change.Plan)) == 0 {
 		return
 	}

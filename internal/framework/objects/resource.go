@@ -88,6 +88,13 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	if r.Kind.Told != nil {
 		framework.AddError(&resp.Diagnostics, "keep what Proxmox VE tells once of "+r.Kind.called(made), r.Kind.Told(made, told))
 	}
+	r.Kind.verify(ctx, client, made, &resp.Diagnostics)
+}
+
+func (k *Kind) verify(ctx context.Context, client *proxmox.Client, object settings.Document, diags *diag.Diagnostics) {
+	if k.Verify != nil && !diags.HasError() {
+		k.Verify(ctx, &Change{Client: client, Plan: object, Diags: diags, kind: k})
+	}
 }
 
 // Read looks at the object.
@@ -161,6 +168,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	changed := r.Kind.settle(ctx, client, plan, nil, &resp.Diagnostics)
 	changed.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 	framework.SetIdentity(ctx, resp.Identity, r.Kind.identity(changed), &resp.Diagnostics)
+	r.Kind.verify(ctx, client, changed, &resp.Diagnostics)
 }
 
 // Delete deletes the object, unless somebody has changed it since it was last read: it may
@@ -188,7 +196,8 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 			"Somebody has changed it, or has made another one of that name: "+strings.Join(changed, ", ")+". Nothing was deleted. Apply again: the plan then shows what there is.")
 		return
 	}
-	if !r.Kind.mayDelete(ctx, client, state, found, &resp.Diagnostics) {
+	allowed, _ := framework.GetPrivate[bool](ctx, req.Private, privateAllowed, &resp.Diagnostics)
+	if !allowed && !r.Kind.mayDelete(ctx, client, state, found, &resp.Diagnostics) {
 		return
 	}
 	err = r.Kind.remove(ctx, client, state)

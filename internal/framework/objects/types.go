@@ -27,12 +27,15 @@ func (k *Kind) typeOf(d settings.Document) string {
 	return ""
 }
 
-// ValidateConfig wants just one type.
+// ValidateConfig wants just one type, and what the kind itself checks.
 func (r *Resource) ValidateConfig(ctx context.Context, req resource.ValidateConfigRequest, resp *resource.ValidateConfigResponse) {
-	if r.Kind.Types == nil {
+	if r.Kind.Types == nil && r.Kind.Validate == nil {
 		return
 	}
 	config := settings.Load(ctx, req.Config, &resp.Diagnostics)
+	if r.Kind.Validate != nil {
+		r.Kind.Validate(config, &resp.Diagnostics)
+	}
 	var given []string
 	for _, name := range r.Kind.Types {
 		if value := config.Values[name]; value != nil && value.IsUnknown() {
@@ -41,7 +44,7 @@ func (r *Resource) ValidateConfig(ctx context.Context, req resource.ValidateConf
 			given = append(given, name)
 		}
 	}
-	if len(given) != 1 {
+	if r.Kind.Types != nil && len(given) != 1 {
 		resp.Diagnostics.AddError("A "+r.Kind.Noun+" is of one type",
 			"Configure just one of "+strings.Join(r.Kind.Types, ", ")+". An empty object, as in `"+r.Kind.Types[0]+" = {}`, will do where it has nothing to say.")
 	}
