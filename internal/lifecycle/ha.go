@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
 // SetHA has the HA manager manage a guest. build is given what is configured for that, nil
@@ -54,6 +55,20 @@ func settleHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o Pow
 // ReleaseHA takes a guest out of HA, and waits until the manager has forgotten it. The guest
 // goes on as it is. One that HA does not know is left alone.
 func ReleaseHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) error {
+	return releaseHA(ctx, c, guest, c.HA.Remove)
+}
+
+// SuspendHA is [ReleaseHA] for a guest that comes back under HA with the same id: its HA
+// rules stay.
+func SuspendHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) error {
+	err := releaseHA(ctx, c, guest, c.HA.RemoveKeepingRules)
+	if len(apierrors.UnknownParams(err)) > 0 {
+		return ReleaseHA(ctx, c, guest) // This PVE removes nothing from rules, or has none.
+	}
+	return err
+}
+
+func releaseHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, remove func(context.Context, *proxmox.Owned) error) error {
 	service := func() (proxmox.HAResource, bool, error) {
 		status, err := c.HA.Status(ctx)
 		found, listed := status.Services[proxmox.HASID(guest.GuestKind(), guest.VMID)]
@@ -63,7 +78,7 @@ func ReleaseHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) erro
 		if found, _, err := service(); err != nil || found.Settings() == nil {
 			return err
 		}
-		return c.HA.Remove(ctx, own)
+		return remove(ctx, own)
 	})
 	if err != nil {
 		return fmt.Errorf("take it out of HA: %w", err)

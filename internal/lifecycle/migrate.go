@@ -2,18 +2,21 @@ package lifecycle
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
 // Migrate moves a guest to another node and waits: a VM that runs goes on running,
-// a container is restarted. A guest that is there is left alone. storage is for the
+// a container is restarted, also where the migration fails. A guest that is there is left alone. storage is for the
 // volumes that have to be copied, "" for the one of the same name there. It returns what
 // the gate read before.
 func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, target, storage string, o PowerOptions) (*proxmox.GuestConfig, error) {
-	return performAt(ctx, c, proxmox.Site{Node: guest.Node}, guest, own, func(own *proxmox.Owned) error {
+	restarts := false
+	before, err := performAt(ctx, c, proxmox.Site{Node: guest.Node}, guest, own, func(own *proxmox.Owned) error {
 		if own.Node() == target {
 			return nil
 		}
@@ -23,6 +26,7 @@ func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 		}
 		var upid codec.UPID
 		if guest.GuestKind() == proxmox.KindContainer {
+			restarts = restarts || status.Running()
 			upid, err = c.Containers.Migrate(ctx, own, target, storage, status.Running(), o.ShutdownTimeout)
 		} else {
 			upid, err = c.VMs.Migrate(ctx, own, target, storage, status.Running())
@@ -40,4 +44,12 @@ func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 		}
 		return nil
 	})
+	var failed *apierrors.TaskError
+	if restarts && errors.As(err, &failed) {
+		// PVE starts it again itself, unless the task dies or fails before its first phase.
+		if _, stopped := Power(ctx, c, guest, nil, PowerRunning, o); stopped != nil {
+			err = errors.Join(err, fmt.Errorf("start it again: %w", stopped))
+		}
+	}
+	return before, err
 }

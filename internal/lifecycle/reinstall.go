@@ -18,7 +18,8 @@ import (
 // nothing, a template is no backup, and the root volume cannot be handed to
 // another container. So the volumes that are kept move to a second container, the
 // holder; the container is destroyed and made anew under its id; and the volumes
-// move back.
+// move back. The holder also keeps a copy of the firewall and the ACL entries, which PVE
+// deletes with the container; its marker says "creating" until that copy is whole.
 //
 // At every step each kept volume is named by the configuration of a container that
 // is ours, and that says why it has it: the holder's description names the
@@ -27,9 +28,9 @@ import (
 //
 //	container                        holder    what is next
 //	finished, or made from another   –         make the holder
-//	finished, or made from another   there     move what is kept out, destroy the container
+//	finished, or made from another   there     copy the firewall, move what is kept out, destroy the container
 //	gone                             there     make the container
-//	unfinished, from this source     there     move what is kept back, destroy the holder
+//	unfinished, from this source     there     bring back the firewall and what is kept, destroy the holder
 //	unfinished, from this source     –         nothing: configure it, start it, complete it
 
 // ReinstallSpec asks to rebuild a container.
@@ -40,6 +41,9 @@ type ReinstallSpec struct {
 	// New is the container to make. Its id, uid and node are the guest's, and its
 	// settings do not name the mount points that are kept.
 	New ContainerSpec
+	// Hold asks for a holder even where there is nothing to keep, so that a killed run
+	// leaves the container's id in the state: HA rules and replication name it.
+	Hold bool
 	// Ran says that the container is known to have run, whatever it does now.
 	Ran bool
 	// Had is the configuration that the container has, or had when its reinstallation
@@ -74,6 +78,8 @@ type reinstallation struct {
 	created       Created
 	// wasRunning tells whether the container ran when the reinstallation began.
 	wasRunning bool
+	// holdsAccess is set once the holder has a whole copy of the firewall and the ACL.
+	holdsAccess bool
 }
 
 func (r *reinstallation) run(ctx context.Context) error {
@@ -143,10 +149,8 @@ func (r *reinstallation) replace(ctx context.Context, config *proxmox.GuestConfi
 	marker, _ := config.Marker()
 	toRun := marker.Creating && !marker.Rests // It was not started yet.
 	r.wasRunning = r.wasRunning || status.Running() || toRun
-	if len(r.spec.Keep) > 0 && r.holder.VMID == 0 {
-		if err := r.makeHolder(ctx); err != nil {
-			return err
-		}
+	if err := r.prepareHolder(ctx, marker); err != nil {
+		return err
 	}
 	if _, err := stop(ctx, r.c, r.guest, nil, r.spec.Power); err != nil {
 		return fmt.Errorf("stop it: %w", err)
@@ -271,11 +275,14 @@ func (r *reinstallation) demandHeld(ctx context.Context) error {
 	return r.demandKept(ctx, &proxmox.GuestConfig{Kind: proxmox.KindContainer, Node: r.guest.Node, VMID: r.guest.VMID})
 }
 
-// moveBack brings the kept volumes back and destroys the holder.
+// moveBack brings the firewall, the ACL and the kept volumes back and destroys the holder.
 func (r *reinstallation) moveBack(ctx context.Context) error {
 	r.created.Guest = r.guest
 	if r.holder.VMID != 0 {
 		r.created.Own = nil // The moves spend others.
+		if err := r.restoreAccess(ctx); err != nil {
+			return err
+		}
 		for _, slot := range r.spec.Keep {
 			if err := r.move(ctx, r.holder, r.guest, slot); err != nil {
 				return err

@@ -90,6 +90,8 @@ type Holder struct {
 	WasRunning bool
 	// Had is what the other container had when its reinstallation began, by key.
 	Had map[string]string
+	// HasAccess is set where it has a whole copy of the other one's firewall and ACL.
+	HasAccess bool
 }
 
 // UnclearHolderError is a container with the name of one that holds the volumes of
@@ -140,7 +142,7 @@ func Holders(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]Hol
 		}
 		if marker, marked := config.Marker(); keeps && marked {
 			held := proxmox.Guest{Kind: proxmox.KindContainer, VMID: r.VMID, Node: config.Node, UID: marker.UID, MACs: config.MACs()}
-			found = append(found, Holder{Guest: held, Slots: leftIn(config), WasRunning: running, Had: hadIn(config.Description())})
+			found = append(found, Holder{Guest: held, Slots: leftIn(config), WasRunning: running, Had: hadIn(config.Description()), HasAccess: !marker.Creating})
 		}
 	}
 	return found, doubt
@@ -197,7 +199,7 @@ func (r *reinstallation) findHolder(ctx context.Context) error {
 	for _, holder := range holders {
 		r.wasRunning = r.wasRunning || holder.WasRunning
 		if r.holder.VMID == 0 && (len(holder.Slots) > 0 || len(holders) == 1) {
-			r.holder = holder.Guest
+			r.holder, r.holdsAccess = holder.Guest, holder.HasAccess
 			continue
 		}
 		if len(holder.Slots) > 0 {
@@ -213,6 +215,48 @@ func (r *reinstallation) findHolder(ctx context.Context) error {
 	return nil
 }
 
+// prepareHolder creates the holder where one is needed, and copies the container's firewall
+// and ACL to it. marker is the container's.
+func (r *reinstallation) prepareHolder(ctx context.Context, marker codec.Marker) error {
+	if r.holdsAccess && marker.Creating && marker.Source != Reopened {
+		return nil // An interrupted reinstallation created this container: the holder has the original.
+	}
+	access, err := readAccess(ctx, r.c, r.guest)
+	if err != nil {
+		return err
+	}
+	if r.holder.VMID == 0 && (len(r.spec.Keep) > 0 || r.spec.Hold || !access.isEmpty()) {
+		if err := r.makeHolder(ctx); err != nil {
+			return err
+		}
+	}
+	if access.isEmpty() && !r.holdsAccess {
+		return nil
+	}
+	warnings, err := writeAccess(ctx, r.c, r.holder, access)
+	if err != nil {
+		return err
+	}
+	r.created.Warnings = append(r.created.Warnings, warnings...)
+	_, err = r.c.Complete(ctx, r.holder, nil)
+	r.holdsAccess = err == nil
+	return err
+}
+
+// restoreAccess copies the firewall and the ACL from the holder to the new container.
+func (r *reinstallation) restoreAccess(ctx context.Context) error {
+	if !r.holdsAccess {
+		return nil
+	}
+	access, err := readAccess(ctx, r.c, r.holder)
+	if err != nil {
+		return err
+	}
+	warnings, err := writeAccess(ctx, r.c, r.guest, access)
+	r.created.Warnings = append(r.created.Warnings, warnings...)
+	return err
+}
+
 // makeHolder makes the container that the kept volumes move to: in the same pool
 // and on the same node, with a root volume like the new one, since PVE makes none
 // without a template.
@@ -221,7 +265,7 @@ func (r *reinstallation) makeHolder(ctx context.Context) error {
 	spec.VMID, spec.UID, spec.Node, spec.Source = 0, codec.NewUID(), r.guest.Node, ""
 	spec.Name, spec.Password, spec.SSHKeys = holderName(r.guest), "", nil
 	spec.Description = fmt.Sprintf("It holds %s of container %d while that is reinstalled. Do not destroy it.\n\n%s\n%s",
-		strings.Join(r.spec.Keep, ", "), r.guest.VMID, keepsLine(r.guest, r.wasRunning), hadLine(r.spec.Had))
+		strings.Join(append(slices.Clone(r.spec.Keep), "the firewall and the ACL"), ", "), r.guest.VMID, keepsLine(r.guest, r.wasRunning), hadLine(r.spec.Had))
 	spec.Settings = map[string]string{}
 	maps.Copy(spec.Settings, map[string]string{"rootfs": r.spec.New.Settings["rootfs"], "memory": "16", "swap": "0"})
 	created, err := CreateContainer(ctx, r.c, spec)

@@ -169,6 +169,17 @@ func (s *HAService) Remove(ctx context.Context, own *Owned) error {
 	return s.mutate(ctx, granted, http.MethodDelete, at("cluster", "ha", "resources", HASID(granted.kind, granted.vmid)), url.Values{})
 }
 
+// RemoveKeepingRules is [HAService.Remove] for a guest that comes back under HA: the rules
+// go on naming it. A PVE without that choice rejects the parameter ([apierrors.UnknownParams]).
+func (s *HAService) RemoveKeepingRules(ctx context.Context, own *Owned) error {
+	granted, err := own.spend()
+	if err != nil {
+		return err
+	}
+	params := url.Values{"purge": {codec.FormatBool(false)}}
+	return s.mutate(ctx, granted, http.MethodDelete, at("cluster", "ha", "resources", HASID(granted.kind, granted.vmid)), params)
+}
+
 func (s *HAService) mutate(ctx context.Context, granted grant, method string, path wire.Route, params url.Values) error {
 	defer s.c.View.Drop(granted.node)
 	return s.c.call(granted.guard(ctx, params), method, path, params, nil)

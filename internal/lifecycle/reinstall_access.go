@@ -1,0 +1,218 @@
+package lifecycle
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+)
+
+// PVE deletes a container's firewall and ACL entries with it. A reinstallation copies
+// both to the holder before it stops the container, and back before the first start.
+// They are the holder's own firewall and ACL rather than lines in its notes: those are
+// limited in size, and whoever may edit notes could have the provider grant any role.
+
+// guestAccess is who and what may reach a guest: its firewall and its ACL entries.
+type guestAccess struct {
+	options map[string]string
+	aliases []proxmox.FirewallAlias
+	sets    map[string]ipSet
+	rules   []proxmox.FirewallRule
+	acl     []proxmox.ACLEntry
+}
+
+type ipSet struct {
+	comment string
+	members []proxmox.FirewallMember
+}
+
+func (a guestAccess) isEmpty() bool {
+	return len(a.options)+len(a.aliases)+len(a.sets)+len(a.rules)+len(a.acl) == 0
+}
+
+func firewallOf(guest proxmox.Guest) proxmox.FirewallScope {
+	return proxmox.FirewallScope{Kind: proxmox.FirewallContainer, VMID: guest.VMID, Node: guest.Node}
+}
+
+// readAccess reads a container's firewall and ACL entries.
+func readAccess(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (guestAccess, error) {
+	a, err := readFirewall(ctx, c, firewallOf(guest))
+	if err == nil {
+		a.acl, err = c.Access.GuestACL(ctx, guest.VMID)
+	}
+	if err == nil {
+		// Both read as empty once PVE destroys the container, which removes its marker first.
+		_, err = c.Gate.Own(ctx, guest)
+	}
+	if err != nil {
+		return guestAccess{}, fmt.Errorf("read the firewall and the ACL of %s: %w", guest, err)
+	}
+	return a, nil
+}
+
+func readFirewall(ctx context.Context, c *proxmox.Client, scope proxmox.FirewallScope) (guestAccess, error) {
+	options, err := c.Firewall.Options(ctx, scope)
+	if err != nil {
+		return guestAccess{}, err
+	}
+	rules, err := c.Firewall.Rules(ctx, scope)
+	if err != nil {
+		return guestAccess{}, err
+	}
+	a := guestAccess{options: options.Values, rules: rules.Rules, sets: map[string]ipSet{}}
+	if a.aliases, _, err = c.Firewall.Aliases(ctx, scope); err != nil {
+		return guestAccess{}, err
+	}
+	comments, _, err := c.Firewall.Sets(ctx, scope)
+	if err != nil {
+		return guestAccess{}, err
+	}
+	for name, comment := range comments {
+		members, _, err := c.Firewall.Members(ctx, scope, name)
+		if err != nil {
+			return guestAccess{}, err
+		}
+		a.sets[name] = ipSet{comment, members}
+	}
+	return a, nil
+}
+
+// writeAccess gives a container exactly this firewall and these ACL entries. It continues
+// a copy that was interrupted. The warnings name the entries that PVE denies the token.
+func writeAccess(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, want guestAccess) (warnings []string, err error) {
+	err = c.Retry(ctx, func() (again bool, _ error) {
+		has, err := readAccess(ctx, c, guest)
+		if err != nil {
+			return false, err
+		}
+		w := &accessWriter{c: c, guest: guest, scope: firewallOf(guest), has: has, want: want}
+		w.clearRules(ctx)
+		w.writeAliases(ctx)
+		w.writeSets(ctx)
+		w.writeRules(ctx)
+		w.writeOptions(ctx)
+		w.writeACL(ctx)
+		warnings = w.warnings
+		return proxmox.MayRepeat(w.err), w.err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("copy the firewall and the ACL to %s: %w", guest, err)
+	}
+	return warnings, nil
+}
+
+// accessWriter is one attempt of [writeAccess]. After the first error it makes no more calls.
+// It sends no digests: the container is stopped and unfinished, so nobody else edits it.
+type accessWriter struct {
+	c         *proxmox.Client
+	guest     proxmox.Guest
+	scope     proxmox.FirewallScope
+	has, want guestAccess
+	warnings  []string
+	err       error
+}
+
+// change makes one call behind the gate; what names its object in an error.
+func (w *accessWriter) change(ctx context.Context, what string, call func(*proxmox.Owned) error) {
+	if w.err != nil {
+		return
+	}
+	own, err := w.c.Gate.Own(ctx, w.guest)
+	if err == nil {
+		err = call(own)
+	}
+	if err != nil {
+		w.err = fmt.Errorf("%s: %w", what, err)
+	}
+}
+
+// clearRules removes rules from the top until the rest is the end of the wanted list:
+// PVE inserts at the top only.
+func (w *accessWriter) clearRules(ctx context.Context) {
+	has, want := w.has.rules, w.want.rules
+	same := 0
+	for same < min(len(has), len(want)) && has[len(has)-1-same] == want[len(want)-1-same] {
+		same++
+	}
+	for range len(has) - same {
+		w.change(ctx, "delete a rule", func(own *proxmox.Owned) error { return w.c.Firewall.Remove(ctx, own, w.scope, 0, "") })
+	}
+	w.has.rules = has[len(has)-same:]
+}
+
+func (w *accessWriter) writeRules(ctx context.Context) {
+	for i, rule := range slices.Backward(w.want.rules[:len(w.want.rules)-len(w.has.rules)]) {
+		w.change(ctx, fmt.Sprintf("rule %d", i), func(own *proxmox.Owned) error { return w.c.Firewall.Insert(ctx, own, w.scope, rule) })
+	}
+}
+
+func (w *accessWriter) writeAliases(ctx context.Context) {
+	for _, alias := range without(w.has.aliases, w.want.aliases) {
+		w.change(ctx, "alias "+alias.Name, func(own *proxmox.Owned) error { return w.c.Firewall.DeleteAlias(ctx, own, w.scope, alias.Name, "") })
+	}
+	for _, alias := range without(w.want.aliases, w.has.aliases) {
+		w.change(ctx, "alias "+alias.Name, func(own *proxmox.Owned) error { return w.c.Firewall.CreateAlias(ctx, own, w.scope, alias) })
+	}
+}
+
+func (w *accessWriter) writeSets(ctx context.Context) {
+	firewall := w.c.Firewall
+	for _, name := range without(slices.Sorted(maps.Keys(w.has.sets)), slices.Collect(maps.Keys(w.want.sets))) {
+		w.change(ctx, "IP set "+name, func(own *proxmox.Owned) error { return firewall.DeleteSet(ctx, own, w.scope, name) })
+	}
+	for _, name := range slices.Sorted(maps.Keys(w.want.sets)) {
+		what, want := "IP set "+name, w.want.sets[name]
+		has, exists := w.has.sets[name]
+		if !exists {
+			w.change(ctx, what, func(own *proxmox.Owned) error { return firewall.CreateSet(ctx, own, w.scope, name) })
+		}
+		if has.comment != want.comment {
+			w.change(ctx, what, func(own *proxmox.Owned) error { return firewall.CommentSet(ctx, own, w.scope, name, want.comment, "") })
+		}
+		for _, member := range without(has.members, want.members) {
+			w.change(ctx, what, func(own *proxmox.Owned) error { return firewall.RemoveMember(ctx, own, w.scope, name, member.CIDR, "") })
+		}
+		for _, member := range without(want.members, has.members) {
+			w.change(ctx, what, func(own *proxmox.Owned) error { return firewall.AddMember(ctx, own, w.scope, name, member) })
+		}
+	}
+}
+
+func (w *accessWriter) writeOptions(ctx context.Context) {
+	if maps.Equal(w.has.options, w.want.options) {
+		return
+	}
+	unset := without(slices.Collect(maps.Keys(w.has.options)), slices.Collect(maps.Keys(w.want.options)))
+	w.change(ctx, "firewall options", func(own *proxmox.Owned) error {
+		return w.c.Firewall.SetOptions(ctx, own, w.scope, w.want.options, unset, "")
+	})
+}
+
+func (w *accessWriter) writeACL(ctx context.Context) {
+	for _, entry := range without(w.has.acl, w.want.acl) {
+		w.change(ctx, "ACL entry "+entry.String(), func(own *proxmox.Owned) error { return w.c.Access.DeleteGuestACL(ctx, own, entry) })
+	}
+	for _, entry := range without(w.want.acl, w.has.acl) {
+		w.change(ctx, "ACL entry "+entry.String(), func(own *proxmox.Owned) error {
+			err := w.c.Access.AddGuestACL(ctx, own, entry)
+			if !apierrors.IsPermission(err) && !apierrors.HasStatus(err, http.StatusBadRequest) {
+				return err
+			}
+			w.warnings = append(w.warnings, fmt.Sprintf("the ACL entry %s was not kept, since the token may not grant it; add it again: %v", entry, err))
+			return nil
+		})
+	}
+}
+
+// without returns the items of a list that another one lacks, in their order.
+func without[T comparable](list, other []T) []T {
+	known := make(map[T]bool, len(other))
+	for _, item := range other {
+		known[item] = true
+	}
+	return slices.DeleteFunc(slices.Clone(list), func(item T) bool { return known[item] })
+}
