@@ -64,10 +64,11 @@ func (v *validation) comments(known bool) {
 	if v.model.Comments.IsNull() {
 		return
 	}
-	want, seen := v.model.ruleset(), map[subject]bool{}
+	want, written, seen := v.model.ruleset(), knownTexts(v.model.Comments), map[subject]bool{}
 	for _, key := range names(want.comments, nil) {
 		at, on := path.Root("comments").AtMapKey(key), subjectOf(key)
-		switch wrong := checkComment(want.comments[key]); {
+		v.warnDropped(at, written[key])
+		switch wrong := checkComment(written[key]); {
 		case wrong != "":
 			v.refuse(at, wrong)
 		case seen[on]:
@@ -76,6 +77,14 @@ func (v *validation) comments(known bool) {
 			v.refuse(at, `names nothing that is configured here: an alias ("office"), a set ("+admins") or a member of one ("+admins/10.0.9.0/24")`)
 		}
 		seen[on] = true
+	}
+}
+
+// warnDropped warns of a comment that PVE does not store.
+func (v *validation) warnDropped(at path.Path, comment string) {
+	if plainComment(comment) != comment {
+		v.diags.AddAttributeWarning(at, `Proxmox VE does not store the firewall comment "0"`,
+			fmt.Sprintf(`%s is "0", which PVE takes for no comment. This causes no diff. To see a comment in PVE, use another text, such as "rule 0".`, at))
 	}
 }
 

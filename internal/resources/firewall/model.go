@@ -168,10 +168,13 @@ const filterSet = "ipfilter-"
 func (m model) ruleset() ruleset {
 	want := ruleset{
 		managed: !m.Rules.IsNull(), options: map[string]string{},
-		sets: map[string]members{}, aliases: map[string]string{}, comment: m.Comment.ValueString(), comments: knownTexts(m.Comments),
+		sets: map[string]members{}, aliases: map[string]string{}, comment: plainComment(m.Comment.ValueString()), comments: knownTexts(m.Comments),
+	}
+	for key, comment := range want.comments {
+		want.comments[key] = plainComment(comment)
 	}
 	for _, each := range m.ruleModels() {
-		want.rules = append(want.rules, m.marker().put(plainRule(each.rule())))
+		want.rules = append(want.rules, plainRule(m.marker().put(each.rule())))
 	}
 	configured := m.Options.Attributes()
 	for _, o := range options {

@@ -315,8 +315,5 @@ func checkComment(comment string) string {
 	if comment != strings.TrimSpace(comment) || strings.ContainsAny(comment, "\r\n") {
 		return "is one line, without blanks at its ends"
 	}
-	if comment == "0" {
-		return `is "0", which PVE takes for no comment`
-	}
 	return ""
 }

@@ -35,9 +35,18 @@ var endPart = regexp.MustCompile(`[^,-]+`)
 // plainEnd spells one end of a rule: a list, a range or a name.
 func plainEnd(text string) string { return endPart.ReplaceAllStringFunc(text, plainNetwork) }
 
+// plainComment spells a comment. PVE stores "0" as no comment.
+func plainComment(comment string) string {
+	if comment == "0" {
+		return ""
+	}
+	return comment
+}
+
 // plainRule spells a rule. PVE logs nothing of one without a level.
 func plainRule(r proxmox.FirewallRule) proxmox.FirewallRule {
 	r.Source, r.Destination = plainEnd(r.Source), plainEnd(r.Destination)
+	r.Comment = plainComment(r.Comment)
 	if r.LogLevel == "nolog" {
 		r.LogLevel = ""
 	}

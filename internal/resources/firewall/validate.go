@@ -68,6 +68,7 @@ func (v *validation) ownership() {
 	if v.kind != proxmox.FirewallGroup && !m.Comment.IsNull() {
 		v.refuse(path.Root("comment"), "is for security groups")
 	}
+	v.warnDropped(path.Root("comment"), m.Comment.ValueString())
 	if wrong := checkComment(m.Comment.ValueString()); wrong != "" {
 		v.refuse(path.Root("comment"), wrong)
 	}
@@ -98,6 +99,9 @@ func (v *validation) rules() {
 	for i, each := range v.model.ruleModels() {
 		if !each.known() {
 			continue
+		}
+		if v.model.Tag.IsNull() { // With a tag after it, the comment is stored.
+			v.warnDropped(path.Root("rules").AtListIndex(i).AtName("comment"), each.Comment.ValueString())
 		}
 		for _, wrong := range checkRule(v.kind, each.rule()) {
 			v.refuse(path.Root("rules").AtListIndex(i).AtName(wrong.attribute), wrong.text)

@@ -40,7 +40,6 @@ func TestInvalid(t *testing.T) {
 		"a blank at its end":        {group, object{"comment": "one "}, "comment", "without blanks"},
 		"an option of nodes":        {vm, object{"options": object{"conntrack_max": 40000}}, "options.conntrack_max", "is for nodes"},
 		"a comment on nothing":      {vm, object{"comments": object{"office": "ours"}}, "comments.office", "names nothing that is configured here"},
-		"a comment that PVE drops":  {vm, object{"aliases": object{"office": "10.0.0.1"}, "comments": object{"office": "0"}}, "comments.office", "takes for no comment"},
 		"filtered without filter":   {vm, object{"spoof_protection": object{"net0": []any{"10.0.0.1"}}, "options": object{"mac_filter": false}}, "spoof_protection", "needs the MAC filter"},
 		"filters of the cluster":    {cluster, object{"foreign": true, "spoof_protection": object{"net0": []any{"10.0.0.1"}}}, "spoof_protection", "is for guests"},
 		"sets of a group":           {group, object{"foreign": true, "ip_sets": object{"a1": []any{}}}, "ip_sets", "are for guests and the cluster"},
