@@ -85,6 +85,7 @@ func (r *Resource) PlanReplacement(ctx context.Context, d *Draft, req resource.M
 		resp.RequiresReplace = append(resp.RequiresReplace, settings.At("status"))
 		return
 	}
+	d.WarnReplacedImages()
 	resp.RequiresReplace = append(resp.RequiresReplace, d.Replaces...)
 	if len(d.Replaces) > 0 {
 		r.planDestroy(ctx, req, resp)

@@ -156,6 +156,9 @@ func (d *vmDraft) checkImage(ctx context.Context, c *guests.Checker, here path.P
 	if !ok {
 		return
 	}
+	if _, planned := c.Client.View.PlannedFile(c.Node, volid); planned {
+		return
+	}
 	images, err := c.Client.View.Images(ctx, c.Node, storage)
 	if err != nil {
 		framework.AddAttributeError(d.Diags, here, fmt.Sprintf("list the images of storage %q on node %s", storage, c.Node), err)
