@@ -117,7 +117,7 @@ func (a *Apply) Release(ctx context.Context) error {
 	targets := replicas(a.State)
 	err := lifecycle.StopReplicating(ctx, a.Client, a.Guest, targets, targets)
 	if err == nil && !settings.IsNull(a.State.Values[haGroup.Name]) {
-		err = lifecycle.ReleaseHA(ctx, a.Client, a.Guest)
+		err = lifecycle.SuspendHA(ctx, a.Client, a.Guest)
 	}
 	var refused *proxmox.OwnershipError
 	if errors.As(err, &refused) && refused.Standing.Lost() {
