@@ -29,7 +29,7 @@ type explanation struct {
 // particular one.
 func explain(err error) explanation {
 	for _, find := range []func(error) (explanation, bool){
-		fence, ownership, creation, keptLost, boundary, stopped, interrupted, withoutQuorum, lostAnswer, connection, signingIn, refused, conflict, missing, late,
+		fence, ownership, foreignVolume, creation, keptLost, boundary, stopped, interrupted, withoutQuorum, lostAnswer, connection, signingIn, refused, conflict, missing, late,
 	} {
 		if e, ok := find(err); ok {
 			e.said = withLog(err, e.said)

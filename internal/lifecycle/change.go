@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 
 	"terraform-provider-proxmox/internal/proxmox"
@@ -26,19 +27,27 @@ func Configure(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own 
 		tried = update
 		return write(ctx, c, guest, own, update)
 	})
+	return before, revertRejected(ctx, c, guest, before, tried, err)
+}
+
+// revertRejected returns the error of a change, after it has reverted what a rejection left pending.
+func revertRejected(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, before *proxmox.GuestConfig, tried proxmox.ConfigUpdate, err error) error {
 	var refused *apierrors.Error
 	var failed *apierrors.TaskError
 	if !errors.As(err, &refused) && !errors.As(err, &failed) || before == nil || ctx.Err() != nil {
-		return before, err
+		return err
 	}
-	return before, errors.Join(err, revert(ctx, c, guest, before, tried))
+	return errors.Join(err, revert(ctx, c, guest, before, tried))
 }
 
-// write makes one change. One that copies images is a task: PVE cuts off a call that
-// takes more than 30 seconds, and goes on with it.
+// write makes one change. One that creates or deletes a VM's volume runs as a task: outside a
+// task ZFS times out after 10 seconds, and the API after 30.
 func write(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, update proxmox.ConfigUpdate) error {
-	if !importsDisk(update) {
+	if guest.GuestKind() == proxmox.KindContainer || !needsStorage(own.Config(), update) {
 		return c.Guests(guest.GuestKind()).Update(ctx, own, update)
+	}
+	if err := checkImportSources(ctx, c, own.Node(), update.Set); err != nil {
+		return err
 	}
 	upid, err := c.VMs.UpdateAsync(ctx, own, update)
 	if err != nil {
@@ -48,14 +57,19 @@ func write(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *pro
 	return err
 }
 
-func importsDisk(u proxmox.ConfigUpdate) bool {
+// newVolume is how a drive asks for a volume to be created: a storage with a size, or "cloudinit".
+var newVolume = regexp.MustCompile(`:(\d+(\.\d+)?|cloudinit)$`)
+
+// needsStorage reports whether a change creates or deletes a volume. Proxmox VE deletes that of a
+// cloud-init drive when the drive is removed or replaced.
+func needsStorage(config *proxmox.GuestConfig, u proxmox.ConfigUpdate) bool {
+	drives := config.CDROMs()
 	for slot, value := range u.Set {
-		disk, err := codec.ParseDisk(value)
-		if _, imports := disk.Get("import-from"); err == nil && imports && proxmox.VolumeSlots.Has(slot) {
+		if proxmox.VolumeSlots.Has(slot) && newVolume.MatchString(codec.VolumeIn(value)) || drives[slot].IsCloudInit() {
 			return true
 		}
 	}
-	return false
+	return slices.ContainsFunc(u.Delete, func(slot string) bool { return proxmox.UnusedSlots.Has(slot) || drives[slot].IsCloudInit() })
 }
 
 func empty(u proxmox.ConfigUpdate) bool {
@@ -94,16 +108,22 @@ func Grow(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *prox
 		switch {
 		case !ok:
 			return fmt.Errorf("%s has no volume %s", guest, slot)
-		case has != nil && *has == size:
+		case has != nil && has.Satisfies(size):
 			return nil
 		case has != nil && *has > size:
 			return fmt.Errorf("volume %s of %s has %s, more than the %s asked for: volumes never shrink", slot, guest, has, size)
 		}
-		upid, err := c.Guests(guest.GuestKind()).Resize(ctx, own, slot, size)
+		volume, err := c.Gate.OwnVolume(ctx, own, slot)
 		if err != nil {
 			return err
 		}
-		_, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{Progress: progress})
+		upid, err := c.Guests(guest.GuestKind()).Resize(ctx, volume, size)
+		if err == nil {
+			_, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{Progress: progress})
+		}
+		if apierrors.IsSameSize(err) {
+			return nil // Only size= in its configuration is stale.
+		}
 		return err
 	})
 }
@@ -149,19 +169,7 @@ func discard(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, volume
 	if len(volumes) == 0 {
 		return nil
 	}
-	_, err := perform(ctx, c, guest, nil, func(own *proxmox.Owned) error {
-		var keys []string
-		for key, disk := range own.Config().Unused() {
-			if slices.Contains(volumes, disk.Volume) {
-				keys = append(keys, key)
-			}
-		}
-		if len(keys) == 0 {
-			return nil
-		}
-		return c.VMs.Update(ctx, own, proxmox.ConfigUpdate{Delete: keys})
-	})
-	if err != nil {
+	if err := DeleteVolumes(ctx, c, guest, nil, UnusedSlotsOf(volumes...)); err != nil {
 		return fmt.Errorf("the volumes that the refused change made stay as unused disks (%v): %w", volumes, err)
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -181,10 +182,23 @@ func (k *making) resolve(ctx context.Context, cause error) (outcome, error) {
 		return 0, cause
 	case s.Standing() == proxmox.Gone && !apierrors.IsExists(cause):
 		return again, nil
+	case s.Standing() == proxmox.Gone && strings.Contains(cause.Error(), fmt.Sprintf("vm-%d-", k.tried)):
+		return k.leftover(cause)
 	default:
 		k.refusal = cause
 		return taken, nil
 	}
+}
+
+// leftover handles a volume that an earlier guest with this id has left on a storage, where
+// Proxmox VE wants the same name, as for a cloud-init drive. An automatic id skips it.
+func (k *making) leftover(cause error) (outcome, error) {
+	err := fmt.Errorf("no guest has VMID %d, but a leftover volume does: delete it with \"pvesm free\" if nothing uses it: %w", k.tried, cause)
+	if k.vmid != 0 {
+		return 0, err
+	}
+	k.refusal, k.warnings = cause, append(k.warnings, err.Error())
+	return taken, nil
 }
 
 // remains tells of the stub that PVE writes before it starts the worker, and leaves

@@ -39,6 +39,9 @@ func CreateVM(ctx context.Context, c *proxmox.Client, s VMSpec) (Created, error)
 		name: s.Name, description: s.Description, uid: s.UID, vmid: s.VMID, pool: s.Pool, progress: s.Progress,
 		what: "make", capability: "vm.create-without-template", scope: privileges.Scope{},
 		call: func(ctx context.Context, vmid int, description string) (codec.UPID, error) {
+			if err := checkImportSources(ctx, c, s.Node, s.Settings); err != nil {
+				return codec.UPID{}, err
+			}
 			settings := maps.Clone(s.Settings)
 			if s.Pool != "" {
 				delete(settings, "tags")

@@ -23,11 +23,15 @@ func Move(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *prox
 		if target == disk.Storage() && (format == "" || format == disk.VolumeFormat()) {
 			return nil
 		}
+		volume, err := c.Gate.OwnVolume(ctx, own, slot)
+		if err != nil {
+			return err
+		}
 		var upid codec.UPID
 		if guest.GuestKind() == proxmox.KindContainer {
-			upid, err = c.Containers.MoveMount(ctx, own, slot, target)
+			upid, err = c.Containers.MoveMount(ctx, volume, target)
 		} else {
-			upid, err = c.VMs.MoveDisk(ctx, own, slot, target, format)
+			upid, err = c.VMs.MoveDisk(ctx, volume, target, format)
 		}
 		if err != nil {
 			return err

@@ -54,17 +54,19 @@ func TestConfigureRemovesVolumesOfARefusal(t *testing.T) {
 	before := pvetest.ConfigOf(ours, "unused0", "local:10000/vm-10000-disk-7.raw")
 	after := append(slices.Clone(before), map[string]any{"key": "scsi1", "pending": "local:10000/vm-10000-disk-8.raw,size=1G"})
 	reverted := pvetest.ConfigOf(ours, "unused0", "local:10000/vm-10000-disk-7.raw", "unused1", "local:10000/vm-10000-disk-8.raw")
-	refused := pvetest.On(pvetest.WriteGuest).With("scsi1", "local:1").Fail(400, "hotplug problem - no")
+	const writeInTask = "POST /nodes/pve1/qemu/10000/config"
+	upid := pvetest.UPIDOf("qmconfig", "10000")
+	refused := pvetest.Steps(pvetest.On(writeInTask).With("scsi1", "local:1").Data(upid), pvetest.TaskSteps(upid, "hotplug problem - no"))
 	update := proxmox.ConfigUpdate{Set: map[string]string{"scsi1": "local:1"}}
 	list := pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(before), refused, pvetest.On(pvetest.ReadGuest).Data(after), pvetest.On(pvetest.WriteGuest).With("revert", "scsi1"),
 		pvetest.On(pvetest.ReadGuest).Data(reverted))
-	removed := pvetest.On(pvetest.WriteGuest).With("delete", "unused1")
+	removed := pvetest.On(writeInTask).With("delete", "unused1")
 
-	_, err := Configure(t.Context(), script(t, append(slices.Clone(list), removed)...), ourGuest(), nil, fixed(update))
+	_, err := Configure(t.Context(), script(t, pvetest.Steps(list, removed.Data(upid), pvetest.TaskSteps(upid, "OK"))...), ourGuest(), nil, fixed(update))
 	if err == nil || !strings.Contains(err.Error(), "hotplug problem") || strings.Contains(err.Error(), "unused") {
 		t.Errorf("got %v", err)
 	}
-	_, err = Configure(t.Context(), script(t, append(slices.Clone(list), removed.Fail(403, "no"))...), ourGuest(), nil, fixed(update))
+	_, err = Configure(t.Context(), script(t, pvetest.Steps(list, removed.Fail(403, "no"), pvetest.On(pvetest.ReadGuest).Data(reverted))...), ourGuest(), nil, fixed(update))
 	if err == nil || !strings.Contains(err.Error(), "unused disks ([local:10000/vm-10000-disk-8.raw])") {
 		t.Errorf("a removal that fails: %v", err)
 	}

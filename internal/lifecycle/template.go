@@ -2,6 +2,8 @@ package lifecycle
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"terraform-provider-proxmox/internal/proxmox"
 )
@@ -14,7 +16,11 @@ func MakeTemplate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o
 		if own.Config().Template() {
 			return nil
 		}
-		upid, err := c.VMs.MakeTemplate(ctx, own)
+		volumes, err := c.Gate.OwnVolumes(ctx, own, slices.Sorted(maps.Keys(own.Config().Volumes()))...)
+		if err != nil {
+			return err
+		}
+		upid, err := c.VMs.MakeTemplate(ctx, volumes)
 		if err != nil {
 			return err
 		}

@@ -53,10 +53,20 @@ func (s *ContainerService) Create(ctx context.Context, r CreateRequest) (codec.U
 	return s.c.startTask(ctx, http.MethodPost, at("nodes", r.Node, string(KindContainer)), params)
 }
 
-// Move hands a volume of a stopped container to another one of the same node,
+// Move is [ContainerService.Reassign] behind the volume gate.
+func (s *ContainerService) Move(ctx context.Context, from *Owned, slot string, to *Owned, target string) (codec.UPID, error) {
+	volume, err := s.c.Gate.OwnVolume(ctx, from, slot)
+	if err != nil {
+		return codec.UPID{}, err
+	}
+	return s.Reassign(ctx, volume, to, target)
+}
+
+// Reassign hands a volume of a stopped container to another one of the same node,
 // under a slot that is free there. It spends both permissions, whose digests PVE
 // checks. The volume keeps its data and its options, and gets another name.
-func (s *ContainerService) Move(ctx context.Context, from *Owned, slot string, to *Owned, target string) (codec.UPID, error) {
+func (s *ContainerService) Reassign(ctx context.Context, volume *OwnedVolume, to *Owned, target string) (codec.UPID, error) {
+	from, slot := volume.open()
 	source, err := s.grantOf(from)
 	if err != nil {
 		return codec.UPID{}, err
@@ -75,7 +85,8 @@ func (s *ContainerService) Move(ctx context.Context, from *Owned, slot string, t
 
 // MoveMount copies a volume of a stopped container to another storage, and removes
 // the source. PVE refuses it where a snapshot holds the source.
-func (s *ContainerService) MoveMount(ctx context.Context, own *Owned, slot, storage string) (codec.UPID, error) {
+func (s *ContainerService) MoveMount(ctx context.Context, volume *OwnedVolume, storage string) (codec.UPID, error) {
+	own, slot := volume.open()
 	params := url.Values{"volume": {slot}, "storage": {storage}, "delete": {codec.FormatBool(true)}}
 	return s.task(ctx, own, http.MethodPost, []string{"move_volume"}, params, digested)
 }

@@ -68,7 +68,7 @@ func TestMove(t *testing.T) {
 	)...)
 	from, to := newGuestConfig(KindContainer, "pve1", 10000), newGuestConfig(KindContainer, "pve1", 10001)
 	from.Digest, to.Digest = "a", "b"
-	if _, err := c.Containers.Move(t.Context(), permitted(from), "mp0", permitted(to), "mp0"); err != nil {
+	if _, err := c.Containers.Reassign(t.Context(), &OwnedVolume{permitted(from), "mp0"}, permitted(to), "mp0"); err != nil {
 		t.Error(err)
 	}
 }

@@ -73,8 +73,6 @@ type ConfigUpdate struct {
 	Delete []string
 	// Revert drops pending changes.
 	Revert []string
-	// Force removes the volumes of deleted disks.
-	Force bool
 }
 
 // ShutdownOptions is how to shut a guest down.

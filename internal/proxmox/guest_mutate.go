@@ -40,7 +40,8 @@ func (s *GuestService) Update(ctx context.Context, own *Owned, u ConfigUpdate) e
 
 // Resize grows a volume to a size. A larger one already makes a VM's task fail, and
 // a container's call.
-func (s *GuestService) Resize(ctx context.Context, own *Owned, slot string, size codec.Size) (codec.UPID, error) {
+func (s *GuestService) Resize(ctx context.Context, volume *OwnedVolume, size codec.Size) (codec.UPID, error) {
+	own, slot := volume.open()
 	params := url.Values{"disk": {slot}, "size": {size.String()}}
 	return s.task(ctx, own, http.MethodPut, []string{"resize"}, params, digested)
 }
@@ -251,9 +252,6 @@ func (u ConfigUpdate) params() (url.Values, error) {
 	}
 	if len(params) == 0 {
 		return nil, errors.New("a change of a VM's configuration that changes nothing")
-	}
-	if u.Force {
-		params.Set("force", codec.FormatBool(true))
 	}
 	return params, nil
 }

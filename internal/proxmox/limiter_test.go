@@ -160,7 +160,7 @@ func TestPermissionOfTheQueue(t *testing.T) {
 		pvetest.NoError(t, err)
 		pvetest.NoError(t, c.Clock.Sleep(t.Context(), waited))
 		_, err = c.Gate.PerformAt(t.Context(), Site{Node: "pve1"}, ourGuest(), own, func(own *Owned) error {
-			upid, err := c.VMs.MoveDisk(t.Context(), own, "scsi0", "fast", "")
+			upid, err := c.VMs.MoveDisk(t.Context(), &OwnedVolume{own, "scsi0"}, "fast", "")
 			if err == nil {
 				_, err = c.Tasks.Wait(t.Context(), upid, WaitOptions{})
 			}

@@ -13,8 +13,12 @@ import (
 type VMService struct{ GuestService }
 
 // MakeTemplate turns a stopped VM into a template, and its volumes into base images, for
-// good.
-func (s *VMService) MakeTemplate(ctx context.Context, own *Owned) (codec.UPID, error) {
+// good. Proxmox VE renames every volume, so the permission has to cover them all.
+func (s *VMService) MakeTemplate(ctx context.Context, volumes *OwnedVolumes) (codec.UPID, error) {
+	own, slots := volumes.open()
+	if own == nil || len(slots) != len(own.Config().Volumes()) {
+		return codec.UPID{}, ErrNoPermission
+	}
 	return s.task(ctx, own, http.MethodPost, []string{"template"}, url.Values{}, undigested)
 }
 
@@ -70,8 +74,20 @@ func (s *VMService) RegenerateCloudInit(ctx context.Context, own *Owned) error {
 // MoveDisk copies a disk's volume to another storage or into another format,
 // or both, and removes the source. Format "" is the storage's choice. PVE
 // refuses it where a snapshot holds the source.
-func (s *VMService) MoveDisk(ctx context.Context, own *Owned, slot, storage, format string) (codec.UPID, error) {
+func (s *VMService) MoveDisk(ctx context.Context, volume *OwnedVolume, storage, format string) (codec.UPID, error) {
+	own, slot := volume.open()
 	params := url.Values{"disk": {slot}, "storage": {storage}, "delete": {codec.FormatBool(true)}}
 	setGiven(params, "format", format)
 	return s.task(ctx, own, http.MethodPost, []string{"move_disk"}, params, digested)
+}
+
+// DeleteVolumes removes disks, attached or unused, and deletes their volumes.
+func (s *VMService) DeleteVolumes(ctx context.Context, volumes *OwnedVolumes) (codec.UPID, error) {
+	own, slots := volumes.open()
+	params, err := ConfigUpdate{Delete: slots}.params()
+	if err != nil {
+		return codec.UPID{}, err
+	}
+	params.Set("force", codec.FormatBool(true))
+	return s.task(ctx, own, http.MethodPost, []string{"config"}, params, digested)
 }

@@ -156,12 +156,13 @@ func TestChangesOfAGuest(t *testing.T) {
 			return err
 		}, "POST " + vm + "/config", "digest=" + testDigest + "&scsi1=local%3A1"},
 		"resize": {func(c *Client, own *Owned) error {
-			_, err := c.VMs.Resize(ctx, own, "scsi0", codec.Size(20<<30))
+			_, err := c.VMs.Resize(ctx, &OwnedVolume{own, "scsi0"}, codec.Size(20<<30))
 			return err
 		}, "PUT " + vm + "/resize", "digest=" + testDigest + "&disk=scsi0&size=20G"},
 		"unlink": {func(c *Client, own *Owned) error {
-			return c.VMs.Update(ctx, own, ConfigUpdate{Delete: []string{"scsi1"}, Force: true})
-		}, "PUT " + vm + "/config", "delete=scsi1&digest=" + testDigest + "&force=1"},
+			_, err := c.VMs.DeleteVolumes(ctx, &OwnedVolumes{own, []string{"scsi1"}})
+			return err
+		}, "POST " + vm + "/config", "delete=scsi1&digest=" + testDigest + "&force=1"},
 		"delete": {func(c *Client, own *Owned) error {
 			_, err := c.VMs.Delete(ctx, own, DeleteOptions{Purge: true, DestroyUnreferencedDisks: true})
 			return err
@@ -226,7 +227,7 @@ func TestEmptyUpdateIsRefused(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t)
 	own := owned(110)
-	if err := pve.client(t).VMs.Update(t.Context(), own, ConfigUpdate{Force: true}); err == nil || len(pve.calls()) != 0 {
+	if err := pve.client(t).VMs.Update(t.Context(), own, ConfigUpdate{}); err == nil || len(pve.calls()) != 0 {
 		t.Errorf("error %v, calls %q", err, pve.calls())
 	}
 	if _, err := own.spend(); err != nil {

@@ -284,6 +284,19 @@ func (a *Apply) Reach(ctx context.Context, storage string) (*proxmox.GuestConfig
 		}
 		a.Guest.Node = target
 	}
+	config, err := a.Permit(ctx)
+	if err != nil {
+		return nil, err
+	}
+	marker, _ := config.Marker()
+	a.rests = marker.Rests
+	a.First = a.First && marker.Source != lifecycle.Reopened
+	return config, a.checkRestored(config)
+}
+
+// Permit has the gate permit the next change, unless a permission is left, and returns the
+// configuration that the gate read.
+func (a *Apply) Permit(ctx context.Context) (*proxmox.GuestConfig, error) {
 	if a.permission == nil {
 		granted, err := a.Client.Gate.Own(ctx, a.Guest)
 		if err != nil {
@@ -291,12 +304,8 @@ func (a *Apply) Reach(ctx context.Context, storage string) (*proxmox.GuestConfig
 		}
 		a.permission = granted
 	}
-	config := a.permission.Config()
-	a.note(config)
-	marker, _ := config.Marker()
-	a.rests = marker.Rests
-	a.First = a.First && marker.Source != lifecycle.Reopened
-	return config, nil
+	a.note(a.permission.Config())
+	return a.permission.Config(), nil
 }
 
 // Spend hands out the permission that is left, once.

@@ -71,20 +71,20 @@ func TestApplyEnds(t *testing.T) {
 	}
 }
 
-func TestGrowths(t *testing.T) {
+func TestVolumesToGrow(t *testing.T) {
 	t.Parallel()
 	config := &proxmox.GuestConfig{Kind: proxmox.KindVM, Current: map[string]string{
 		"scsi0": "local-lvm:vm-110-disk-0,size=3584M", "scsi1": "local-lvm:vm-110-disk-1,size=1G", "mp0": "local-lvm:vm-110-disk-2,mp=/a,size=1G",
 	}}
 	sizes := map[string]attr.Value{"scsi0": gib(20), "scsi1": gib(1), "scsi2": gib(9), "mp0": gib(2)}
-	found, err := growths(config, sizes)
+	found, err := tooSmall(config, sizes)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := []growth{{"mp0", 2 << 30}, {"scsi0", 20 << 30}}; !slices.Equal(found, want) {
-		t.Errorf("growths are %v", found)
+	if want := []string{"mp0", "scsi0"}; !slices.Equal(found, want) {
+		t.Errorf("too small are %v", found)
 	}
-	if _, err = growths(config, map[string]attr.Value{"scsi0": gib(3)}); err == nil || !strings.Contains(err.Error(), "shrink") {
+	if _, err = tooSmall(config, map[string]attr.Value{"scsi0": gib(3)}); err == nil || !strings.Contains(err.Error(), "shrink") {
 		t.Errorf("shrinking gives %v", err)
 	}
 }

@@ -1,10 +1,8 @@
 package guests
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -82,49 +80,6 @@ func (a *Apply) ConfigUpdate(w *settings.Writer, config *proxmox.GuestConfig, ma
 	update := w.Update()
 	a.Known = append(a.Known, a.Kind.volumeSlots(update.Set)...)
 	return update, nil
-}
-
-// Grow makes volumes as large as is configured, in order of their slots. sizes are
-// the configured ones; what is null or not there yet is left alone.
-func (a *Apply) Grow(ctx context.Context, config *proxmox.GuestConfig, sizes map[string]attr.Value) error {
-	a.Grown = map[string]codec.Size{}
-	growths, err := growths(config, sizes)
-	if err != nil {
-		return err
-	}
-	for _, growth := range growths {
-		if _, err := lifecycle.Grow(ctx, a.Client, a.Guest, a.Spend(), growth.slot, growth.size, progress(ctx)); err != nil {
-			return fmt.Errorf("grow %s: %w", growth.slot, err)
-		}
-		a.Grown[growth.slot] = growth.size
-	}
-	return nil
-}
-
-// growth is a volume that is to become larger.
-type growth struct {
-	slot string
-	size codec.Size
-}
-
-// growths finds the volumes that are smaller than configured, in order.
-func growths(config *proxmox.GuestConfig, sizes map[string]attr.Value) ([]growth, error) {
-	var growths []growth
-	for slot, want := range sizes {
-		real, exists := config.SizeOf(slot)
-		if !settings.IsKnown(want) || !exists || real == nil {
-			continue
-		}
-		size := settings.BytesOf(want)
-		if size < *real {
-			return nil, fmt.Errorf("%s has %s, more than the %s configured: volumes never shrink", slot, *real, size)
-		}
-		if size > *real {
-			growths = append(growths, growth{slot, size})
-		}
-	}
-	slices.SortFunc(growths, func(a, b growth) int { return cmp.Compare(a.slot, b.slot) })
-	return growths, nil
 }
 
 // Removed are the slots of a map that were applied and are no longer configured.

@@ -46,11 +46,12 @@ var haGroup = &settings.Group{
 			Doc: "Whether it moves to the node that its HA rule prefers once that is there again, from PVE 9 on. PVE's default is `true`.",
 		},
 		{
-			Name: "comment", Key: "comment", Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtMost(4096)}},
-			Doc: "A comment.",
+			Name: "comment", Key: "comment", Place: settings.Whole{},
+			Form: settings.Text{Stored: settings.Comment | settings.Latin1, Validators: []validator.String{stringvalidator.LengthAtMost(4096)}},
+			Doc:  "A comment.",
 		},
 		{
-			Name: "group", Key: "group", Place: settings.Whole{}, Form: settings.Text{},
+			Name: "group", Key: "group", Place: settings.Whole{}, Form: settings.Text{Stored: settings.OneLine},
 			Doc: "The HA group whose nodes it runs on, in PVE 8. PVE 9 has made rules of groups, and refuses it.",
 		},
 	},
@@ -63,7 +64,7 @@ var replicationGroup = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "schedule", Key: "schedule", Place: settings.Whole{}, Absent: types.StringValue("*/15"),
-			Form: settings.Text{Validators: []validator.String{stringvalidator.LengthBetween(1, 128)}},
+			Form: settings.Text{Stored: settings.OneLine, Validators: []validator.String{stringvalidator.LengthBetween(1, 128)}},
 			Doc:  "When what has changed is copied, a calendar event of PVE's such as `*/5` or `mon..fri 22:00`. PVE's default is `*/15`, every quarter of an hour.",
 		},
 		{
@@ -71,8 +72,9 @@ var replicationGroup = &settings.Group{
 			Doc: "How much is copied in a second at most, in MB. PVE's default is no limit.",
 		},
 		{
-			Name: "comment", Key: "comment", Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtMost(4096)}},
-			Doc: "A comment.",
+			Name: "comment", Key: "comment", Place: settings.Whole{},
+			Form: settings.Text{Stored: settings.Comment, Validators: []validator.String{stringvalidator.LengthAtMost(4096)}},
+			Doc:  "A comment.",
 		},
 		{
 			Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true),

@@ -90,6 +90,9 @@ func (c *Checker) checkAround(ctx context.Context) {
 	if c.draft.changesAround(replicationGroup) {
 		c.checkReplication(ctx)
 	}
+	if len(c.storages) > 0 && (len(replicas(c.draft.Config)) > 0 || c.staysReplicated(ctx)) {
+		c.checkReplicable(ctx)
+	}
 }
 
 // checkHA refuses what the cluster's version has not, and tells of a guest that is under HA
@@ -168,36 +171,6 @@ func (c *Checker) checkReplication(ctx context.Context) {
 		} else if target == c.Node {
 			d.Diags.AddAttributeError(at, fmt.Sprintf("The %s is on %s itself", d.Kind, target), "Replicate it to other nodes than its own.")
 		}
-	}
-	if len(targets) > len(held) {
-		c.checkReplicable(ctx)
-	}
-}
-
-// checkReplicable refuses storages of new volumes that PVE cannot replicate.
-func (c *Checker) checkReplicable(ctx context.Context) {
-	if c.Node == "" || len(c.storages) == 0 {
-		return
-	}
-	storages, err := c.Client.View.Storages(ctx, c.Node)
-	if err != nil {
-		return // PVE says it then.
-	}
-	shared := 0
-	for _, storage := range storages {
-		at, used := c.storages[storage.Storage]
-		switch {
-		case !used || storage.Type == proxmox.ZFS:
-		case bool(storage.Shared):
-			shared++
-		case !c.leavesOut(at):
-			c.draft.Diags.AddAttributeError(at, fmt.Sprintf("Volumes on %s cannot be replicated", storage.Storage),
-				fmt.Sprintf("PVE replicates those on ZFS alone, and %s is %s. Choose another storage, or set replicate = false for the volume.", storage.Storage, storage.Type))
-		}
-	}
-	if c.draft.Creates() && shared == len(c.storages) && c.knowsStorages() {
-		c.draft.Diags.AddAttributeError(settings.At(replicationGroup.Name), "There is nothing to replicate",
-			"All its volumes are on storages that the nodes share, where HA finds them on each. Leave replication out.")
 	}
 }
 

@@ -1,7 +1,6 @@
 package guests
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -69,15 +68,10 @@ func (d *Draft) eachRemoval(visit settings.Visitor) {
 
 // CheckTexts refuses what would not stay in its place of the guest's configuration.
 func (d *Draft) CheckTexts() {
-	d.EachChange(func(s *settings.Setting, at path.Path, planned, _ attr.Value) {
-		var refused *codec.PropError
-		if s.Place == nil {
-			return
-		}
-		if _, err := s.Place.Put("", s.Form.Print(planned)); errors.As(err, &refused) {
-			d.Diags.AddAttributeError(at, fmt.Sprintf("%s cannot be written", at), refused.Error()+".")
-		}
-	})
+	d.Kind.Table.CheckTexts(d.Config, d.State, d.Diags)
+	if hasAround(d.Config) {
+		around.CheckTexts(d.Config, d.State, d.Diags)
+	}
 }
 
 // CheckSwapped tells of new, empty volumes beside others that go: a volume does not

@@ -14,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/framework/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
 // Deletion is the deletion of one guest.
@@ -153,18 +154,21 @@ func (k *Kind) CheckUnknown(d settings.Document, values map[string]string, known
 	if settings.TextOf(settings.Fields(d.Values["on_destroy"])["unknown_disks"]) == unknownDestroy {
 		return nil
 	}
-	if disks := k.unknownDisks(values, known); len(disks) > 0 {
+	if disks := k.unknownDisks(d.Integer("vmid"), values, known); len(disks) > 0 {
 		return &UnknownDisksError{Kind: k.Kind, Disks: disks}
 	}
 	return nil
 }
 
 // unknownDisks are the volumes that neither the template nor the configuration
-// put there, as PVE writes them. Detached ones are never known.
-func (k *Kind) unknownDisks(values map[string]string, known []string) []string {
+// put there, as PVE writes them. Detached ones are never known. What the guest does not own
+// survives it, and is left out: another guest's volume, and a device of the node.
+func (k *Kind) unknownDisks(vmid int, values map[string]string, known []string) []string {
 	var unknown []string
 	for _, slot := range k.volumeSlots(values) {
-		if isDetached(slot) || !slices.Contains(known, slot) {
+		volid := codec.VolumeIn(values[slot])
+		survives := volid == "" || codec.IsForeign(volid, vmid)
+		if !survives && (isDetached(slot) || !slices.Contains(known, slot)) {
 			unknown = append(unknown, slot+"="+values[slot])
 		}
 	}

@@ -173,6 +173,9 @@ func (r *Reader) means(s *Setting, prior, real attr.Value) bool {
 	if IsNull(real) {
 		return s.Form.Print(prior) == ""
 	}
+	if _, isSize := s.Form.(Gib); isSize {
+		return BytesOf(real).Satisfies(BytesOf(prior))
+	}
 	return s.Form.Same(prior, real)
 }
 

@@ -49,6 +49,7 @@ var (
 	textInterrupted = regexp.MustCompile(`: Interrupted system call|command socket: (Connection reset by peer|Broken pipe)|short read on command socket`)
 	textRunning     = regexp.MustCompile(`\b(VM|CT) \d+ is running\b|\balready running\b|container is running` +
 		`|the source CT is running`)
+	textSameSize     = regexp.MustCompile(`disk is already at specified size`)
 	textStillRunning = regexp.MustCompile(`VM quit/powerdown failed - got timeout`)
 	textStopped      = regexp.MustCompile(`\b(VM|CT) \d+ not running\b`)
 	textAgent        = regexp.MustCompile(`(?i)QEMU guest agent is not running|No QEMU guest agent configured` +
@@ -147,6 +148,10 @@ func IsPermission(err error) bool {
 	// An unknown pool is a 403 too.
 	return HasStatus(err, http.StatusForbidden) && !says(reasons(err), textNoPool)
 }
+
+// IsSameSize reports whether a container's volume has the size that it was to grow to. A VM's
+// resize succeeds then.
+func IsSameSize(err error) bool { return says(reasons(err), textSameSize) }
 
 // IsExists reports whether what was to be made exists already: somebody
 // else's, until proven otherwise. Also true of a task that ended so.

@@ -76,3 +76,11 @@ func (s *Size) UnmarshalText(text []byte) error {
 	*s = size
 	return nil
 }
+
+// extent is what LVM rounds a volume's size up to, the coarsest of all storage types.
+const extent = 4 << 20
+
+// Satisfies reports whether a volume of this size is what a storage creates for a requested size.
+func (s Size) Satisfies(requested Size) bool {
+	return s == requested || s == (requested+extent-1)/extent*extent
+}

@@ -75,7 +75,7 @@ func (d *vmDraft) diskInState(slot string) (codec.Disk, bool) {
 
 // checkGrowth refuses to make a disk smaller than it is.
 func (d *vmDraft) checkGrowth(at path.Path, slot string, want attr.Value, real codec.Size, verb string) {
-	if !settings.IsKnown(want) || settings.BytesOf(want) >= real || len(d.Replaces) > 0 {
+	if !settings.IsKnown(want) || settings.BytesOf(want) >= real || real.Satisfies(settings.BytesOf(want)) || len(d.Replaces) > 0 {
 		return
 	}
 	d.Diags.AddAttributeError(at.AtName("size_gib"), slot+" is larger than configured",

@@ -78,7 +78,9 @@ func (a *vmApply) compare(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, er
 		return proxmox.ConfigUpdate{}, err
 	}
 	for _, slot := range a.destroyedSlots() {
-		w.Now[slot] = w.Real[slot] // Removed with its volume afterwards.
+		if config.Get(slot) != "" { // One that is only pending was never plugged in.
+			w.Now[slot] = w.Real[slot] // Removed with its volume, in a call of its own.
+		}
 	}
 	update, err := a.ConfigUpdate(w, config, codec.Marker{UID: a.Guest.UID, VMID: a.Guest.VMID, Creating: a.First})
 	if err != nil {

@@ -197,6 +197,7 @@ func (r *Template) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	d.fillTemplate(ctx)
 	resp.RequiresReplace = append(resp.RequiresReplace, d.Replaces...)
 	if d.Changes() && len(d.Replaces) == 0 {
+		d.CheckTexts()
 		d.checkHardware()
 		if c := r.NewChecker(ctx, begun, d.scope(), d.storages()); c != nil {
 			d.checkTemplateOfOurs(ctx, c)

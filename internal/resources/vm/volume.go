@@ -75,8 +75,8 @@ func (a *vmApply) moves(config *proxmox.GuestConfig) []move {
 // moveVolumes brings volumes to the storages that are configured.
 func (a *vmApply) moveVolumes(ctx context.Context, config *proxmox.GuestConfig) error {
 	for _, m := range a.moves(config) {
-		if _, err := lifecycle.Move(ctx, a.Client, a.Guest, a.Spend(), m.slot, m.storage, m.format, a.Progress(ctx)); err != nil {
-			return fmt.Errorf("move %s: %w", m.slot, err)
+		if err := a.Move(ctx, m.slot, m.storage, m.format); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -95,7 +95,7 @@ func (a *vmApply) newVolume(config *proxmox.GuestConfig, slot string, planned ma
 }
 
 // destroyedSlots are the devices that are no longer configured and whose volume
-// is to go with them.
+// is to go with them. Another guest's volume and a device of the node are only detached.
 func (a *vmApply) destroyedSlots() []string {
 	held := settings.Entries(a.State.Values[disksGroup.Name])
 	return slices.DeleteFunc(removedVolumes(a.Applied, a.Config), func(slot string) bool {
@@ -105,7 +105,8 @@ func (a *vmApply) destroyedSlots() []string {
 				state = a.State.Values[g.Name]
 			}
 		}
-		return !guests.DestroysOnRemoval(state)
+		volid := codec.VolumeIn(settings.TextOf(settings.Entries(a.State.Values["devices"])[slot]))
+		return !guests.DestroysOnRemoval(state) || volid == "" || codec.IsForeign(volid, a.Guest.VMID)
 	})
 }
 
@@ -129,16 +130,9 @@ func (a *vmApply) destroyVolumes(ctx context.Context) error {
 	if len(slots) == 0 {
 		return nil
 	}
-	_, err := lifecycle.Configure(ctx, a.Client, a.Guest, a.Spend(), func(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
-		update := proxmox.ConfigUpdate{Force: true}
-		for _, slot := range slots {
-			if config.Wanted(slot) != "" {
-				update.Delete = append(update.Delete, slot)
-			}
-		}
-		return update, nil
+	return lifecycle.DeleteVolumes(ctx, a.Client, a.Guest, a.Spend(), func(config *proxmox.GuestConfig) []string {
+		return slices.DeleteFunc(slices.Clone(slots), func(slot string) bool { return config.Get(slot) == "" })
 	})
-	return err
 }
 
 // liftsProtection reports whether the change takes the VM's protection off and

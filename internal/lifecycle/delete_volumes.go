@@ -1,0 +1,38 @@
+package lifecycle
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+// DeleteVolumes removes disks from a VM and deletes their volumes. slots picks them from the
+// configuration that the gate read; none makes no call.
+func DeleteVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, slots func(*proxmox.GuestConfig) []string) error {
+	var tried proxmox.ConfigUpdate
+	before, err := perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
+		if tried.Delete = slots(own.Config()); len(tried.Delete) == 0 {
+			return nil
+		}
+		volumes, err := c.Gate.OwnVolumes(ctx, own, tried.Delete...)
+		if err != nil {
+			return err
+		}
+		upid, err := c.VMs.DeleteVolumes(ctx, volumes)
+		if err == nil {
+			_, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{})
+		}
+		return err
+	})
+	return revertRejected(ctx, c, guest, before, tried, err)
+}
+
+// UnusedSlotsOf picks the unused slots that hold some volumes, for [DeleteVolumes].
+func UnusedSlotsOf(volids ...string) func(*proxmox.GuestConfig) []string {
+	return func(config *proxmox.GuestConfig) []string {
+		unused := config.Unused()
+		return slices.DeleteFunc(slices.Sorted(maps.Keys(unused)), func(slot string) bool { return !slices.Contains(volids, unused[slot].Volume) })
+	}
+}

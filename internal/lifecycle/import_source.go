@@ -1,0 +1,88 @@
+package lifecycle
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// ImportSourceError says why a disk is not copied from another VM.
+type ImportSourceError struct {
+	Volume string
+	// Cause completes "its owner, VM 100,"; Remedy is a sentence.
+	Cause, Remedy string
+}
+
+func (e *ImportSourceError) Error() string {
+	return fmt.Sprintf("%s cannot be copied: its owner, VM %d, %s", e.Volume, codec.VolumeOwner(e.Volume), e.Cause)
+}
+
+// CheckImportSource checks the owner of a volume that is to be copied to a disk on a node.
+//
+// Proxmox VE holds the lock of a running source VM for the whole copy, and at the end freezes its
+// file systems, or suspends and resumes it, even if it was paused. So a running source is
+// rejected with an [*ImportSourceError] unless it is a managed guest: then interrupts is true.
+func CheckImportSource(ctx context.Context, c *proxmox.Client, node, volid string) (interrupts bool, _ error) {
+	owner := codec.VolumeOwner(volid)
+	if owner == 0 {
+		return false, nil
+	}
+	isBase := codec.Disk{Volume: volid}.IsBase()
+	sight, err := c.Gate.Look(ctx, proxmox.Guest{VMID: owner, Node: node})
+	switch {
+	case err != nil:
+		return false, fmt.Errorf("read VM %d, the owner of %s: %w", owner, volid, err)
+	case sight.Standing() == proxmox.Gone, sight.Standing() == proxmox.Unreadable && isBase: // A template never runs.
+		return false, nil
+	case sight.Standing() == proxmox.Unreadable:
+		return false, &ImportSourceError{volid, "may be running, and the token may not read it", fmt.Sprintf("Grant VM.Audit on /vms/%d.", owner)}
+	case sight.Config() == nil:
+		return false, &ImportSourceError{volid, "cannot be read (" + sight.Detail() + ")", "Copy the disk of a VM whose node is online, or use a disk image."}
+	case sight.Node() != node:
+		return false, &ImportSourceError{
+			volid, fmt.Sprintf("is on node %s, not on %s", sight.Node(), node),
+			"Proxmox VE copies a disk only on its owner's node, even from a shared storage. Use a source on the same node, or a disk image.",
+		}
+	case sight.Config().Template():
+		return false, nil
+	}
+	status, err := c.VMs.Status(ctx, node, owner)
+	if err != nil || !status.Running() {
+		return false, err
+	}
+	if _, marked := sight.Config().Marker(); marked && c.VMIDRange().Contains(owner) {
+		return true, nil
+	}
+	return false, &ImportSourceError{
+		volid, "is running and is not managed by this provider",
+		"The copy would freeze or suspend that VM, and resume it if it is paused. Stop it first, or use a disk image.",
+	}
+}
+
+// checkImportSources is [CheckImportSource] for all disks that a call is about to import.
+func checkImportSources(ctx context.Context, c *proxmox.Client, node string, settings map[string]string) error {
+	for _, slot := range slices.Sorted(maps.Keys(settings)) {
+		source := importSource(slot, settings[slot])
+		if source == "" || (codec.Disk{Volume: source}).IsBase() {
+			continue
+		}
+		if _, err := CheckImportSource(ctx, c, node, source); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// importSource is the volume that a new disk is copied from, "" for none.
+func importSource(slot, value string) string {
+	disk, err := codec.ParseDisk(value)
+	if err != nil || !proxmox.VolumeSlots.Has(slot) {
+		return ""
+	}
+	source, _ := disk.Get("import-from")
+	return source
+}

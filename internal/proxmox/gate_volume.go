@@ -1,0 +1,131 @@
+package proxmox
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// A guest's configuration may name a volume that another guest owns. Proxmox VE moves, grows,
+// reassigns and templates such a volume without checking its owner, so these calls take one of
+// the permissions below instead of an [*Owned].
+
+// OwnedVolume permits one call on the volume in one slot of a managed guest. Only the gate
+// grants one.
+type OwnedVolume struct {
+	own  *Owned
+	slot string
+}
+
+// OwnedVolumes is [OwnedVolume] for a call on several volumes of one guest.
+type OwnedVolumes struct {
+	own   *Owned
+	slots []string
+}
+
+func (v *OwnedVolume) open() (own *Owned, slot string) {
+	if v == nil {
+		return nil, ""
+	}
+	return v.own, v.slot
+}
+
+func (v *OwnedVolumes) open() (own *Owned, slots []string) {
+	if v == nil {
+		return nil, nil
+	}
+	return v.own, v.slots
+}
+
+// ForeignVolumeError is the gate's refusal of a volume that the guest does not own.
+type ForeignVolumeError struct {
+	Kind Kind
+	// VMID is the guest that has the volume in Slot.
+	VMID         int
+	Slot, Volume string
+	// Owner is the VMID that owns it, 0 where neither its name nor its storage reports one.
+	Owner int
+}
+
+func (e *ForeignVolumeError) Error() string {
+	if e.Owner == 0 {
+		return fmt.Sprintf("%s of %s %d is %s, whose owner is unknown", e.Slot, e.Kind, e.VMID, e.Volume)
+	}
+	return fmt.Sprintf("%s of %s %d is %s, which belongs to VMID %d", e.Slot, e.Kind, e.VMID, e.Volume, e.Owner)
+}
+
+// OwnVolume turns the permission for a guest into one for the volume in a slot. It returns a
+// [*ForeignVolumeError] unless the guest owns that volume.
+func (g *Gate) OwnVolume(ctx context.Context, own *Owned, slot string) (*OwnedVolume, error) {
+	return g.OwnAttachedVolume(ctx, own, slot, own)
+}
+
+// OwnAttachedVolume permits a call through one managed guest on a volume that another managed
+// guest owns. The call spends the first permission only.
+func (g *Gate) OwnAttachedVolume(ctx context.Context, user *Owned, slot string, owner *Owned) (*OwnedVolume, error) {
+	if user.Config() == nil || owner.Config() == nil {
+		return nil, ErrNoPermission
+	}
+	if err := g.checkOwner(ctx, user.Config(), slot, owner.VMID()); err != nil {
+		return nil, err
+	}
+	return &OwnedVolume{user, slot}, nil
+}
+
+// OwnVolumes is [Gate.OwnVolume] for several slots.
+func (g *Gate) OwnVolumes(ctx context.Context, own *Owned, slots ...string) (*OwnedVolumes, error) {
+	if own.Config() == nil {
+		return nil, ErrNoPermission
+	}
+	for _, slot := range slots {
+		if err := g.checkOwner(ctx, own.Config(), slot, own.VMID()); err != nil {
+			return nil, err
+		}
+	}
+	return &OwnedVolumes{own, slots}, nil
+}
+
+// checkOwner wants the volume in a slot to belong to a VMID.
+func (g *Gate) checkOwner(ctx context.Context, config *GuestConfig, slot string, vmid int) error {
+	volid := codec.VolumeIn(config.Get(slot))
+	if volid == "" {
+		return fmt.Errorf("%s has no storage volume in %s", NameGuest(config.Kind, config.VMID, "", config.Node), slot)
+	}
+	owner := codec.VolumeOwner(volid)
+	if owner == 0 {
+		// Third-party storage plugins name volumes in their own way, and list the owner.
+		listed, _, err := g.c.Storage.Volume(ctx, config.Node, volid)
+		if err != nil {
+			return fmt.Errorf("find the owner of %s: %w", volid, err)
+		}
+		owner = int(listed.VMID)
+	}
+	if owner != vmid {
+		return &ForeignVolumeError{Kind: config.Kind, VMID: config.VMID, Slot: slot, Volume: volid, Owner: owner}
+	}
+	return nil
+}
+
+// Volumes are the ids of the storage volumes in force, by slot: disks, EFI disk, TPM state, root
+// volume, mount points and unused volumes. CD-ROM drives, bind mounts and devices are left out.
+func (c *GuestConfig) Volumes() map[string]string {
+	volumes := map[string]string{}
+	for slot, value := range c.Current {
+		if volid := codec.VolumeIn(value); volid != "" && (VolumeSlots.Has(slot) || IsMount(slot) || UnusedSlots.Has(slot)) {
+			volumes[slot] = volid
+		}
+	}
+	for slot := range c.CDROMs() {
+		delete(volumes, slot)
+	}
+	return volumes
+}
+
+// ForeignSlots are the slots whose volume has another guest's VMID in its name, sorted.
+func (c *GuestConfig) ForeignSlots() []string {
+	volumes := c.Volumes()
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(volumes)), func(slot string) bool { return !codec.IsForeign(volumes[slot], c.VMID) })
+}

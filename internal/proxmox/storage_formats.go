@@ -1,0 +1,32 @@
+package proxmox
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// DiskFormats are the disk formats that a storage supports, sorted; none where it does not
+// report them.
+type DiskFormats []string
+
+// UnmarshalJSON reads the pair of supported formats and default format that versions 8 and 9
+// both send: [{"raw": 1}, "raw"].
+func (f *DiskFormats) UnmarshalJSON(data []byte) error {
+	var pair []json.RawMessage
+	if err := json.Unmarshal(data, &pair); err != nil || len(pair) == 0 {
+		return err
+	}
+	var supported map[string]codec.Bool
+	if err := json.Unmarshal(pair[0], &supported); err != nil {
+		return err
+	}
+	maps.DeleteFunc(supported, func(_ string, is codec.Bool) bool { return !bool(is) })
+	*f = slices.Sorted(maps.Keys(supported))
+	return nil
+}
+
+// Lacks reports whether the storage is known not to support a format.
+func (f DiskFormats) Lacks(format string) bool { return len(f) > 0 && !slices.Contains(f, format) }
