@@ -35,6 +35,8 @@ type NodeStorage struct {
 	Total   codec.Int  `json:"total"`
 	Used    codec.Int  `json:"used"`
 	Avail   codec.Int  `json:"avail"`
+	// Formats is filled by [StorageService.List] only.
+	Formats DiskFormats `json:"format"`
 }
 
 // ZFS is the type of the one kind of storage whose volumes PVE replicates.
@@ -90,7 +92,7 @@ func (v Volume) Same(other Volume) bool { return v.Size == other.Size && v.CTime
 // List lists the storages of a node that the token may see.
 func (s *StorageService) List(ctx context.Context, node string) ([]NodeStorage, error) {
 	var storages []NodeStorage
-	err := s.c.get(ctx, at("nodes", node, "storage"), nil, &storages)
+	err := s.c.get(ctx, at("nodes", node, "storage"), url.Values{"format": {codec.FormatBool(true)}}, &storages)
 	return storages, err
 }
 
