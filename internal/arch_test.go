@@ -31,7 +31,7 @@ const (
 // programs beside it. What may import the client may import codec and apierrors, but not
 // wire: its calls know no ownership.
 var arrows = map[string][]string{
-	"main":        {"provider"},
+	"main":        {"provider", "statefile"},
 	"cmd":         {"pvelab"},
 	"chaos":       {"acctest", "pvelab"},
 	"provider":    {"resources", "datasources", "actions", "framework", "lifecycle", "fencing", "privileges", "proxmox"},
@@ -48,6 +48,8 @@ var arrows = map[string][]string{
 	"codec":       {},
 	"pvetest":     {"acctest", "pvelab"},
 	"seed":        {},
+	"statefile":   {},
+	"releases":    {},
 	"pvelab":      {},
 	"acctest":     {"provider", "framework", "privileges", "proxmox", "pvelab"},
 	"bench":       {"acctest", "pvelab", "lifecycle", "proxmox"},
