@@ -212,6 +212,7 @@ func (a *admin) setStorage(w http.ResponseWriter, r *http.Request) {
 		Full   *bool `json:"full"`
 		Away   *bool `json:"away"`
 		Clones *int  `json:"clones"`
+		Slow   *bool `json:"slow"`
 	}{}
 	err := decodeStrict(r, &body)
 	if err == nil && body.Full != nil {
@@ -219,6 +220,9 @@ func (a *admin) setStorage(w http.ResponseWriter, r *http.Request) {
 	}
 	if err == nil && body.Away != nil {
 		a.lab.faults.StorageAway(r.PathValue("storage"), *body.Away)
+	}
+	if err == nil && body.Slow != nil {
+		err = a.lab.faults.SlowPool(r.PathValue("storage"), *body.Slow)
 	}
 	if err == nil && body.Clones != nil {
 		a.lab.faults.CrowdStorage(r.PathValue("storage"), *body.Clones)

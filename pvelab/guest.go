@@ -266,6 +266,9 @@ const maskedPassword = "**********"
 func (g *guest) pendingList() []map[string]any {
 	list := []map[string]any{{"key": "digest", "value": g.digest()}}
 	for _, key := range sortedKeys(g.conf) {
+		if key == rawLines {
+			continue
+		}
 		item := map[string]any{"key": key, "value": g.optionValue(key, g.conf[key])}
 		if key == "cipassword" {
 			item["value"] = maskedPassword

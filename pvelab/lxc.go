@@ -21,6 +21,9 @@ func (l *Lab) routeLXC() {
 	l.handle("POST", ct+"/move_volume", moveVolume)
 	l.handle("POST", ct+"/clone", cloneCT)
 	l.handle("POST", ct+"/migrate", migrateCT)
+	if l.has(ctPreconditions) {
+		l.handle("GET", ct+"/migrate", migrateCTPreconditions)
+	}
 	l.handle("POST", ct+"/template", makeCTTemplate)
 	l.handle("GET", ct+"/feature", ctFeature)
 	l.handle("GET", ct+"/interfaces", ctInterfaces)
@@ -165,6 +168,9 @@ func (g *guest) show(conf guestConfig) map[string]any {
 func (g *guest) optionValue(key, value string) any {
 	if g.kind != kindLXC {
 		return optionValue(key, value)
+	}
+	if key == rawLines {
+		return rawPairs(value)
 	}
 	if ctNumeric[key] {
 		if n, err := strconv.ParseInt(value, 10, 64); err == nil {

@@ -164,7 +164,7 @@ func (ch *ctChange) mounted(key, value string) (string, error) {
 		}
 		ch.made = append(ch.made, v)
 		m["volume"] = v.volid
-		m.setSize(v.size)
+		m.setSize(size)
 	} else if v, err := l.volume(g.node, m.volume()); err == nil {
 		m.setSize(v.size)
 	}

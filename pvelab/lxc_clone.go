@@ -190,6 +190,7 @@ func (cl *ctCloning) copyMount(t *task, key string, m mount) error {
 		var to *volume
 		if cl.full {
 			to, err = t.lab.copyCTVolume(cl.c.node, cl.newid, from, cl.storage, t.logf)
+			m.setSize(from.size)
 		} else {
 			to, err = t.lab.cloneVolume(cl.c.node, m.volume(), cl.newid)
 		}

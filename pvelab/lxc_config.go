@@ -45,7 +45,7 @@ func updateCT(c *call) (any, error) {
 		}
 		draft := g.draft()
 		ch.g = draft
-		if err := ch.run(g); err != nil {
+		if err := c.withoutTask(func() error { return ch.run(g) }); err != nil {
 			ch.undo()
 			return err
 		}
@@ -64,6 +64,9 @@ func (ch *ctChange) run(g *guest) error {
 		return err
 	}
 	if err := c.checkCTOptions(g.vmid, "", g.conf, ch.set, nil, unprivileged); err != nil {
+		return err
+	}
+	if err := c.lab.checkNewReplicatable(g.vmid, ch.set, ch.set.mounts()); err != nil {
 		return err
 	}
 	if err := ch.toPending(); err != nil {

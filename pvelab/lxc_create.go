@@ -236,7 +236,7 @@ func (cr *ctCreation) allocate(t *task, conf guestConfig) error {
 			}
 			cr.made = append(cr.made, v)
 			m["volume"] = v.volid
-			m.setSize(v.size)
+			m.setSize(size)
 			conf[key] = m.print()
 			return nil
 		})
@@ -293,7 +293,8 @@ func (cr *ctCreation) finish(conf guestConfig) {
 	}
 }
 
-// allocCT makes and formats a volume for a container: raw where it has a size.
+// allocCT makes and formats a volume for a container: a subvolume on ZFS, and in a directory
+// where it has no size; else raw.
 func (l *Lab) allocCT(node string, vmid int, storageID string, size int64, log logger) (*volume, error) {
 	s, err := l.storage(node, storageID)
 	if err != nil {
@@ -303,7 +304,7 @@ func (l *Lab) allocCT(node string, vmid int, storageID string, size int64, log l
 		return nil, fail("content type 'rootdir' is not available or configured on storage '%s'", storageID)
 	}
 	format := "raw"
-	if size == 0 && s.path != "" {
+	if s.kind == typeZFS || size == 0 && s.path != "" {
 		format = "subvol"
 	}
 	v, err := s.alloc(node, vmid, format, "", size)
@@ -311,7 +312,7 @@ func (l *Lab) allocCT(node string, vmid int, storageID string, size int64, log l
 		return nil, err
 	}
 	if format == "raw" {
-		log("%s", allocLine(v))
+		logAlloc(log, v)
 		logMkfs(log, v.size)
 	}
 	return v, nil

@@ -45,7 +45,7 @@ func (d *ctDestruction) check() (*guest, error) {
 	if g.run != nil && !d.force {
 		return nil, fail("unable to destroy CT %d - container is running", d.vmid)
 	}
-	return g, d.c.lab.checkBases(g)
+	return g, nil
 }
 
 // work frees the volumes, leaves a configuration with the lock "destroyed" alone,
@@ -82,11 +82,16 @@ func (d *ctDestruction) free(log logger) error {
 	}
 	g.run = nil
 	for _, volid := range g.volumes() {
-		if !l.owns(g, volid) {
-			continue
+		name, err := l.parseVolume(volid)
+		switch {
+		case err != nil:
+		case name.vmid != g.vmid:
+			log("ignore deletion of '%s', CT %d isn't the owner!", volid, g.vmid)
+		default:
+			err = l.freeVolume(g.node, volid)
 		}
-		if err := l.freeVolume(g.node, volid); err != nil {
-			log("%s", err)
+		if err != nil {
+			return err
 		}
 	}
 	if d.unreferenced {

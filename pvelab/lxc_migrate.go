@@ -2,6 +2,8 @@ package pvelab
 
 import (
 	"cmp"
+	"errors"
+	"path"
 	"slices"
 	"strconv"
 	"time"
@@ -28,7 +30,10 @@ func migrateCT(c *call) (any, error) {
 	}
 	m := &ctMigration{
 		migration: migration{lab: c.lab, vmid: g.vmid, from: c.node, to: target, storage: c.params.str("target-storage")},
-		online:    c.params.boolean("online"), patience: cmp.Or(c.timeout(), migrateShutdown),
+		online:    c.params.boolean("online"), patience: migrateShutdown,
+	}
+	if c.params.has("timeout") {
+		m.patience = c.timeout()
 	}
 	return c.lab.startTask(c, c.node, migrateTask[g.kind], strconv.Itoa(g.vmid), m.work), nil
 }
@@ -44,6 +49,8 @@ type ctMigration struct {
 // migrateShutdown is how long a container may take to shut down before it is moved.
 const migrateShutdown = 180 * time.Second
 
+// work shuts the container down before it looks at snapshots, owners and linked clones, and
+// starts it again where they keep it from moving.
 func (m *ctMigration) work(t *task) error {
 	m.began = t.lab.clock.Now()
 	return t.withLock(m.vmid, func() error {
@@ -57,21 +64,24 @@ func (m *ctMigration) work(t *task) error {
 			err = t.powerdownCT(m.from, m.vmid, m.patience, false)
 		}
 		if err != nil {
-			return m.fails(t, err)
+			return m.abort(t, err)
 		}
 		m.logf(t, "starting migration of CT %d to node '%s'", m.vmid, m.to)
-		var locals []string
-		t.lab.locked(func() { locals = m.begin() })
-		if err := m.transfer(t, locals); err != nil {
-			t.lab.locked(m.unlock)
-			return m.fails(t, err)
+		node, where := m.to, "target"
+		failure := m.move(t)
+		if errors.Is(failure, errTaskLost) {
+			return failure
 		}
-		t.lab.locked(m.finish)
+		if failure != nil {
+			m.cleanUp(t, failure)
+			node, where = m.from, "source"
+		}
 		if running {
-			m.logf(t, "start container on target node")
-			if err := t.step(func() error { return t.lab.launchCT(m.to, m.vmid) }); err != nil {
-				return err
-			}
+			m.logf(t, "start container on %s node", where)
+			err = t.step(func() error { return t.lab.launchCT(node, m.vmid) })
+		}
+		if err := cmp.Or(failure, err); err != nil {
+			return m.abort(t, err)
 		}
 		m.logf(t, "migration finished successfully (duration %s)", m.duration(t))
 		return nil
@@ -99,7 +109,7 @@ func (m *ctMigration) prepare() (running bool, err error) {
 		if kind := mount.kind(); kind != "volume" && mount["shared"] != "1" {
 			return false, fail("cannot migrate local %s mount point '%s'", kind, key)
 		}
-		if err := m.checkVolume(g, mount.volume()); err != nil {
+		if err := m.checkVolume(mount.volume()); err != nil {
 			return false, err
 		}
 	}
@@ -109,9 +119,8 @@ func (m *ctMigration) prepare() (running bool, err error) {
 	return g.run != nil, nil
 }
 
-// checkVolume wants the volume's storage on the target node, and no snapshot of a
-// volume that would have to be copied.
-func (m *ctMigration) checkVolume(g *guest, volid string) error {
+// checkVolume wants the volume's storage on the target node.
+func (m *ctMigration) checkVolume(volid string) error {
 	l := m.lab
 	id, _, ok := volumeParts(volid)
 	if !ok {
@@ -132,23 +141,53 @@ func (m *ctMigration) checkVolume(g *guest, volid string) error {
 		return fail("storage '%s' is not available on node '%s'", target.id, m.to)
 	case !slices.Contains(target.contents, "rootdir"):
 		return fail("%s: content type 'rootdir' is not available on storage '%s'", volid, target.id)
-	case !s.shared && len(g.snapshots) > 0 && s.kind != "zfspool":
-		return fail("can't migrate local volume '%s': non-migratable snapshot exists", volid)
 	}
 	return nil
 }
 
-// begin locks the container and lists the volumes that have to be copied.
-func (m *ctMigration) begin() []string {
-	l := m.lab
-	g := l.guests[m.vmid]
-	var locals []string
-	for _, volid := range g.volumes() {
-		id, _, _ := volumeParts(volid)
-		if s := l.storages[id]; s != nil && !s.shared && l.owns(g, volid) {
-			locals = append(locals, volid)
+// move locks the container and copies its volumes.
+func (m *ctMigration) move(t *task) error {
+	var locals []localVolume
+	err := t.step(func() error {
+		g, err := m.lab.ctOn(m.from, m.vmid)
+		if err != nil {
+			return err
 		}
+		g.conf["lock"] = "migrate"
+		ok := false
+		if locals, ok = m.scan(t, g, m.checkLocal); !ok {
+			return fail("can't migrate CT - check log")
+		}
+		return nil
+	})
+	if err != nil {
+		return err
 	}
-	g.conf["lock"] = "migrate"
-	return locals
+	return m.transfer(t, locals)
+}
+
+// checkLocal refuses a volume that cannot be copied to another node.
+func (m *ctMigration) checkLocal(u *volumeUse, v localVolume) error {
+	switch kind := v.storage.kind; {
+	case v.vmid != m.vmid:
+		return fail("owned by other guest (owner = %d)", v.vmid)
+	case len(u.snapshots) > 0 && kind != typeZFS && kind != "btrfs":
+		return fail("non-migratable snapshot exists")
+	case v.parent != "":
+		return fail("clone of '%s'", path.Base(v.parent))
+	}
+	return nil
+}
+
+// migrateCTPreconditions looks at no volume: every other node is allowed.
+func migrateCTPreconditions(c *call) (any, error) {
+	g, err := c.ct()
+	if err != nil {
+		return nil, err
+	}
+	if err := g.checkLock(); err != nil {
+		return nil, err
+	}
+	others := slices.DeleteFunc(sortedKeys(c.lab.nodes), func(name string) bool { return name == c.node })
+	return map[string]any{"running": boolInt(g.run != nil), "allowed-nodes": others, "not-allowed-nodes": map[string]any{}}, nil
 }

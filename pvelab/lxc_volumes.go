@@ -89,7 +89,12 @@ func (ch *mountChange) grow(t *task) error {
 	}
 	ch.m.setSize(ch.size)
 	ch.g.conf[ch.key] = ch.m.print()
-	t.logf("Image resized.")
+	if ch.v.format != "raw" {
+		return nil
+	}
+	if ch.v.storage.path != "" {
+		t.logf("Image resized.")
+	}
 	t.logf("resize2fs 1.47.2 (1-Jan-2025)")
 	fs := newExt4(ch.size)
 	t.logf("Resizing the filesystem on %s to %d (%dk) blocks.", ch.v.path(), fs.blocks, fs.blockSize/1024)
@@ -190,9 +195,14 @@ func (m *volumeMove) copy(t *task, g *guest) error {
 		return errors.Join(interrupted(err), t.step(func() error { return t.lab.freeVolume(g.node, to.volid) }))
 	}
 	return t.step(func() error {
+		if g.isTemplate() {
+			if _, err := t.lab.makeBase(g.node, to.volid); err != nil {
+				return err
+			}
+		}
 		mp := parseMount(g.conf[m.key])
 		mp["volume"] = to.volid
-		mp.setSize(to.size)
+		mp.setSize(from.size)
 		g.conf[m.key] = mp.print()
 		if m.removeSource {
 			return t.lab.freeVolume(g.node, from.volid)

@@ -337,7 +337,7 @@ func (cl *cloning) newVolume(t *task, key string, d drive) (v *volume, err error
 		base, file := imageName(d.file()), path.Base(v.volid)
 		t.logf("clone %s: images, %s, %d to %s (base=../%s)", base, file, cl.newid, file, base)
 	}
-	t.logf("%s", allocLine(v))
+	logAlloc(t.logf, v)
 	if err := t.sleep(allocTime); err != nil {
 		return nil, fmt.Errorf("unable to create image: %w", err)
 	}
@@ -364,14 +364,11 @@ func (l *Lab) copyTarget(node string, vmid int, d drive, storageID, format, key 
 	if err != nil {
 		return nil, err
 	}
-	format = s.resolveFormat(orDefault(format, src.format))
+	format = l.slotFormat(key, s.resolveFormat(orDefault(format, src.format)))
 	name, size := "", src.size
 	switch {
 	case d.isCloudInit():
-		name, size = fmt.Sprintf("vm-%d-cloudinit", vmid), cloudInitDiskSize
-		if s.path != "" {
-			name += "." + format
-		}
+		name, size = s.fileName(fmt.Sprintf("vm-%d-cloudinit", vmid), format), cloudInitDiskSize
 	case key == "efidisk0":
 		size = efiVarsSize
 	case key == "tpmstate0":

@@ -58,7 +58,9 @@ func (c *call) update(deleted []string) error {
 	if err := ch.check(); err != nil {
 		return err
 	}
-	return c.withLock(ch.vmid, func() error { return ch.apply(discardLog) })
+	return c.withLock(ch.vmid, func() error {
+		return c.withoutTask(func() error { return ch.apply(discardLog) })
+	})
 }
 
 // unlinkDisks is a config change that deletes disks.
@@ -80,7 +82,7 @@ func updateVMAsync(c *call) (any, error) {
 	upid := c.lab.startTask(c, c.node, "qmconfig", fmt.Sprint(ch.vmid), func(t *task) error {
 		return t.withLock(ch.vmid, func() error {
 			t.logf("update VM %d: %s", ch.vmid, ch.log)
-			if err := t.sleep(allocTime); err != nil {
+			if err := t.sleep(allocTime + c.importTime(ch.set)); err != nil {
 				return err
 			}
 			return t.step(func() error { return ch.apply(t.logf) })
@@ -129,6 +131,9 @@ func (c *call) parseChange(deleted []string) (*configChange, error) {
 		return nil, err
 	}
 	if err := c.rewriteDrives(ch.set); err != nil {
+		return nil, err
+	}
+	if err := c.lab.checkNewReplicatable(ch.vmid, ch.set, ch.set.drives()); err != nil {
 		return nil, err
 	}
 	if err := ch.rewriteRest(); err != nil {

@@ -144,7 +144,7 @@ const createTimeout = time.Second
 
 func (cr *creation) work(t *task) error {
 	err := t.withLockFor(cr.vmid, false, createTimeout, func() error {
-		if err := t.sleep(cr.duration()); err != nil {
+		if err := t.sleep(allocTime + cr.c.importTime(cr.set)); err != nil {
 			return err
 		}
 		return t.step(func() error { return cr.build(t.logf) })
@@ -165,12 +165,12 @@ func (cr *creation) work(t *task) error {
 	return nil
 }
 
-// duration grows with what is imported.
-func (cr *creation) duration() (d time.Duration) {
-	d = allocTime
-	cr.c.lab.locked(func() {
-		for _, key := range cr.set.drives() {
-			if v, err := cr.c.lab.volume(cr.c.node, parseDrive(cr.set[key])["import-from"]); err == nil {
+// importTime is what copying the sources of import-from takes. A worker asks for it, without
+// the lab's lock.
+func (c *call) importTime(set guestConfig) (d time.Duration) {
+	c.lab.locked(func() {
+		for _, key := range set.drives() {
+			if v, err := c.lab.volume(c.node, parseDrive(set[key])["import-from"]); err == nil {
 				d += copyTime(v.size)
 			}
 		}

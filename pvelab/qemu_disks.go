@@ -88,12 +88,12 @@ func (m *diskMaker) alloc(s *storage, format, name string, size int64) (*volume,
 		return nil, err
 	}
 	m.allocated = append(m.allocated, v)
-	m.log("%s", allocLine(v))
+	logAlloc(m.log, v)
 	return v, nil
 }
 
 // finish stores the volume as the drive's file and says so.
-func (m *diskMaker) finish(key string, d drive, v *volume, sized bool) error {
+func (m *diskMaker) finish(key string, d drive, v *volume, size int64, sized bool) error {
 	volid := v.volid
 	if m.g.isTemplate() && !d.isCDROM() {
 		base, err := m.c.lab.makeBase(m.g.node, volid)
@@ -102,7 +102,7 @@ func (m *diskMaker) finish(key string, d drive, v *volume, sized bool) error {
 		}
 		volid = base.volid
 	}
-	m.store(key, d, volid, v.size, sized)
+	m.store(key, d, volid, size, sized)
 	return nil
 }
 
@@ -127,17 +127,13 @@ func (m *diskMaker) cloudInit(key string, d drive) error {
 	if err != nil {
 		return err
 	}
-	format, suffix := "raw", ""
-	if s.path != "" {
-		format = orDefault(d["format"], "qcow2")
-		suffix = "." + format
-	}
-	v, err := m.alloc(s, format, fmt.Sprintf("vm-%d-cloudinit%s", m.g.vmid, suffix), cloudInitDiskSize)
+	format := orDefault(d["format"], s.cloudInitFormat())
+	v, err := m.alloc(s, format, s.fileName(fmt.Sprintf("vm-%d-cloudinit", m.g.vmid), format), cloudInitDiskSize)
 	if err != nil {
 		return err
 	}
 	d["media"] = "cdrom"
-	return m.finish(key, d, v, false)
+	return m.finish(key, d, v, 0, false)
 }
 
 // attachedCloudInit is another slot that holds a cloud-init drive, or "".
@@ -165,14 +161,25 @@ func (m *diskMaker) empty(key string, d drive) error {
 	if err != nil {
 		return err
 	}
-	v, err := m.alloc(s, orDefault(d["format"], s.defaultFormat()), "", newDiskSize(key, gibs))
+	// The line has the size that was asked for, whatever the storage has made of it.
+	size := newDiskSize(key, gibs)
+	v, err := m.alloc(s, m.c.lab.slotFormat(key, orDefault(d["format"], s.defaultFormat())), "", size)
 	if err != nil {
 		return err
 	}
 	if key == "efidisk0" {
-		logTransfer(m.log, v.size, 1)
+		logTransfer(m.log, size, 1)
+		size = v.size
 	}
-	return m.finish(key, d, v, true)
+	return m.finish(key, d, v, size, true)
+}
+
+// slotFormat is the format that a slot's volume gets for a wanted one.
+func (l *Lab) slotFormat(key, wanted string) string {
+	if key == "tpmstate0" && !l.has(tpmFormats) {
+		return "raw"
+	}
+	return wanted
 }
 
 // newDiskSize is the size of "storage:GiB" in bytes, whole KiB; EFI variables
@@ -202,7 +209,11 @@ func (m *diskMaker) imported(key string, d drive) error {
 	if err != nil {
 		return err
 	}
-	m.log("create full clone of drive (%s)", source)
+	owner, slot, err := m.sourceDrive(src, s)
+	if err != nil {
+		return fmt.Errorf("cannot import from '%s' - %w", source, err)
+	}
+	m.log("create full clone of drive %s(%s)", strings.TrimLeft(slot+" ", " "), source)
 	v, err := m.alloc(s, s.resolveFormat(orDefault(d["format"], src.format)), "", src.virtualSize())
 	if err != nil {
 		return err
@@ -211,10 +222,31 @@ func (m *diskMaker) imported(key string, d drive) error {
 	if m.c.lab.has(copiesLogged) {
 		m.log("allocated target volume '%s'", v.volid)
 	}
-	logTransfer(m.log, v.size, transferSteps)
+	if slot != "" && owner.run != nil {
+		m.c.lab.endMirror(owner, slot, m.log)
+	} else {
+		logTransfer(m.log, v.size, transferSteps)
+	}
 	delete(d, "import-from")
 	m.store(key, d, v.volid, v.size, true)
 	return nil
+}
+
+// sourceDrive finds the VM that owns the source of an import, and its slot there: "" where
+// none holds it.
+func (m *diskMaker) sourceDrive(src *volume, to *storage) (owner *guest, slot string, err error) {
+	l := m.c.lab
+	owner = l.guests[src.vmid]
+	switch {
+	case cloudDrive.MatchString(src.volid):
+		return nil, "", fail("cannot import from cloudinit disk")
+	case owner == nil:
+		return nil, "", nil
+	case owner.kind != kindQemu || owner.node != m.g.node:
+		return nil, "", fail("owner VM %d not on local node", src.vmid)
+	}
+	slot = owner.conf.slotOf(src.volid)
+	return owner, slot, l.checkMirror(owner, slot, parseDrive(owner.conf[slot]), to.id)
 }
 
 // noSource is the failure of an import from a volume that is not there.
@@ -260,6 +292,13 @@ func (m *diskMaker) hostDevice(key string, d drive) error {
 	d.setSize(spareDiskSize)
 	m.made[key] = d.print()
 	return nil
+}
+
+// logAlloc prints what the storage does when it makes a volume: ZFS and RBD nothing.
+func logAlloc(log logger, v *volume) {
+	if !namesParents(v.storage.kind) {
+		log("%s", allocLine(v))
+	}
 }
 
 // allocLine is what the storage prints when it makes a volume.

@@ -1,12 +1,12 @@
 package pvelab
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
-	"maps"
 	"path"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 )
 
@@ -109,7 +109,7 @@ func migrateVM(c *call) (any, error) {
 	}
 	m := &migration{
 		lab: c.lab, vmid: g.vmid, from: c.node, to: target, online: g.run != nil,
-		withDisks: c.params.boolean("with-local-disks"), storage: storage,
+		withDisks: c.params.boolean("with-local-disks"), storage: storage, force: c.params.boolean("force"),
 	}
 	return c.lab.startTask(c, c.node, migrateTask[g.kind], strconv.Itoa(g.vmid), m.work), nil
 }
@@ -145,6 +145,7 @@ type migration struct {
 	vmid              int
 	from, to, storage string
 	online, withDisks bool
+	force             bool
 	began             time.Time
 }
 
@@ -152,27 +153,33 @@ func (m *migration) logf(t *task, format string, a ...any) {
 	t.logf("%s %s", t.lab.clock.Now().Format("2006-01-02 15:04:05"), fmt.Sprintf(format, a...))
 }
 
+// switchTime is what a migration takes beside its volumes.
+const switchTime = time.Second
+
 func (m *migration) work(t *task) error {
 	m.began = t.lab.clock.Now()
 	return t.withLock(m.vmid, func() error {
-		m.logf(t, "starting migration of VM %d to node '%s'", m.vmid, m.to)
-		var locals []string
 		if err := t.step(m.prepare); err != nil {
-			m.logf(t, "ERROR: migration aborted (duration %s): %s", m.duration(t), strings.TrimSpace(err.Error()))
-			return fail("migration aborted")
+			return m.abort(t, err)
 		}
+		m.logf(t, "starting migration of VM %d to node '%s'", m.vmid, m.to)
+		var locals []localVolume
 		err := t.step(func() (err error) {
-			locals, err = m.begin(t)
-			return err
+			if locals, err = m.begin(t); err != nil {
+				return fail("Problem found while scanning volumes - %s", err)
+			}
+			return nil
 		})
+		if err == nil {
+			err = m.transfer(t, locals)
+		}
+		if errors.Is(err, errTaskLost) {
+			return err
+		}
 		if err != nil {
-			return m.fails(t, err)
+			m.cleanUp(t, err)
+			return m.abort(t, err)
 		}
-		if err := m.transfer(t, locals); err != nil {
-			t.lab.locked(m.unlock)
-			return m.fails(t, err)
-		}
-		t.lab.locked(m.finish)
 		m.logf(t, "migration finished successfully (duration %s)", m.duration(t))
 		return nil
 	})
@@ -183,12 +190,6 @@ func (m *migration) duration(t *task) string {
 	return fmt.Sprintf("%02d:%02d:%02d", int(d.Hours()), int(d.Minutes())%60, int(d.Seconds())%60)
 }
 
-func (m *migration) fails(t *task, err error) error {
-	m.logf(t, "ERROR: Problem found while scanning volumes - %s", err)
-	m.logf(t, "aborting phase 1 - cleanup resources")
-	return fail("migration aborted")
-}
-
 // prepare refuses a VM that is locked, or bound to its node, and a target that
 // does not answer.
 func (m *migration) prepare() error {
@@ -197,7 +198,7 @@ func (m *migration) prepare() error {
 		err = g.checkLock()
 	}
 	if err == nil {
-		err = m.checkDevices(g)
+		err = cmp.Or(m.checkReplication(g), m.checkDevices(g))
 	}
 	if err == nil && !m.lab.reaches(m.lab.nodes[m.to]) {
 		err = fail("Can't connect to destination address using public key")
@@ -205,105 +206,65 @@ func (m *migration) prepare() error {
 	return err
 }
 
-// begin locks the VM and lists the volumes that have to be copied.
-func (m *migration) begin(t *task) ([]string, error) {
-	l := m.lab
-	g, err := l.vmOn(m.from, m.vmid)
+// checkReplication keeps a replicated VM that runs among the targets of its jobs.
+func (m *migration) checkReplication(g *guest) error {
+	for _, j := range m.lab.replications {
+		if j.guest == m.vmid && j.conf["target"] == m.to && j.conf["remove_job"] != "" {
+			return fail("refusing to migrate replicated VM whose replication job is marked for removal")
+		}
+	}
+	if g.run != nil && !m.force && m.lab.isReplicated(m.vmid) && !m.lab.replicatesTo(m.vmid, m.to) {
+		return fail("Cannot live-migrate replicated VM to node '%s' - not a replication target. Use 'force' to override.", m.to)
+	}
+	return nil
+}
+
+// begin locks the VM, lists the volumes that have to be copied, and records their true sizes.
+func (m *migration) begin(t *task) ([]localVolume, error) {
+	g, err := m.lab.vmOn(m.from, m.vmid)
 	if err != nil {
 		return nil, err
 	}
-	images := l.localImages(g)
-	for _, volid := range images {
-		m.logf(t, "can't migrate local disk '%s': local cdrom image", volid)
-	}
-	if len(images) > 0 {
+	g.conf["lock"] = "migrate"
+	locals, ok := m.scan(t, g, m.checkLocal)
+	if !ok {
 		return nil, fail("can't migrate VM - check log")
 	}
-	var locals []string
-	for _, volid := range g.volumes() {
-		id, _, _ := volumeParts(volid)
-		if s := l.storages[id]; s != nil && !s.shared && l.owns(g, volid) {
-			locals = append(locals, volid)
+	for _, v := range locals {
+		if v.parent != "" {
+			return nil, fail("can't migrate '%s' as it's a clone of '%s'", v.volid, path.Base(v.parent))
 		}
 	}
-	if m.online && len(locals) > 0 && !m.withDisks {
-		return nil, fail("can't live migrate attached local disks without with-local-disks option")
-	}
-	for _, volid := range locals {
-		if name, err := l.parseVolume(volid); err == nil && name.parent != "" {
-			return nil, fail("can't migrate '%s' as it's a clone of '%s'", volid, path.Base(name.parent))
+	for _, v := range locals {
+		key := g.conf.slotOf(v.volid)
+		if key == "" {
+			continue
 		}
+		d := parseDrive(g.conf[key])
+		d.setSize(v.size)
+		if key == "efidisk0" {
+			d.setSize(efiVarsSize)
+		}
+		g.conf[key] = d.print()
 	}
-	g.conf["lock"] = "migrate"
 	return locals, nil
 }
 
-func (m *migration) transfer(t *task, locals []string) error {
-	for _, volid := range locals {
-		var size int64
-		err := t.step(func() error {
-			v, err := t.lab.volume(m.from, volid)
-			if err == nil {
-				size = v.size
-			}
-			return err
-		})
-		if err != nil {
-			return err
-		}
-		m.logf(t, "copying local disk image '%s'", volid)
-		if err := t.sleep(copyTime(size)); err != nil {
-			return err
-		}
-		if err := t.step(func() error { return m.moveVolume(volid) }); err != nil {
-			return err
-		}
+// checkLocal refuses a disk that cannot be copied to another node.
+func (m *migration) checkLocal(u *volumeUse, v localVolume) error {
+	s, snapshots := v.storage, len(u.snapshots) > 0 && !u.vmstate
+	switch {
+	case u.cloudInit:
+	case v.vmid != m.vmid:
+		return fail("owned by other VM (owner = VM %d)", v.vmid)
+	case snapshots && m.online && !v.replicated:
+		return fail("online storage migration not possible if non-replicated snapshot exists")
+	case snapshots && s.kind != typeZFS && s.kind != "btrfs" && (v.format != "qcow2" || s.chained()):
+		return fail("non-migratable snapshot exists")
+	case m.lab.baseInUse(v.volid):
+		return fail("referenced by linked clone(s)")
+	case m.online && !m.withDisks && u.attached && u.slot != "tpmstate0":
+		return fail("can't live migrate attached local disks without with-local-disks option")
 	}
-	return t.sleep(time.Second)
-}
-
-// moveVolume puts a copied volume on the target node, under the same name where
-// it is free there.
-func (m *migration) moveVolume(volid string) error {
-	l := m.lab
-	g := l.guests[m.vmid]
-	v, err := l.volume(m.from, volid)
-	if err != nil {
-		return err
-	}
-	s, err := l.storage(m.to, orDefault(m.storage, v.storageID))
-	if err != nil {
-		return err
-	}
-	name, err := v.nameOn(s)
-	if err != nil {
-		return fail("storage migration for '%s' to storage '%s' failed - %s", volid, s.id, err)
-	}
-	made, err := s.alloc(m.to, m.vmid, v.format, name, v.size)
-	if err != nil {
-		return err
-	}
-	made.contentID = v.contentID
-	for _, conf := range append([]guestConfig{g.conf, g.pending}, slices.Collect(maps.Values(g.snapshots))...) {
-		for key, value := range conf {
-			if (g.isVolumeKey(key) || unusedRE.MatchString(key)) && parseDrive(value).file() == volid {
-				conf[key] = strings.Replace(value, volid, made.volid, 1)
-			}
-		}
-	}
-	return l.freeVolume(m.from, volid)
-}
-
-func (m *migration) unlock() {
-	if g := m.lab.guests[m.vmid]; g != nil {
-		delete(g.conf, "lock")
-	}
-}
-
-func (m *migration) finish() {
-	m.unlock()
-	if g := m.lab.guests[m.vmid]; g != nil {
-		g.node = m.to
-		m.lab.turnReplications(m.vmid)
-	}
+	return nil
 }

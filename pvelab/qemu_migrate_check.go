@@ -60,81 +60,39 @@ func (m *migration) checkDevices(g *guest) error {
 // localDisks describes the volumes and images that are on no shared storage,
 // whatever names them: the configuration, a pending change or a snapshot.
 func (l *Lab) localDisks(g *guest) []map[string]any {
-	disks := map[string]map[string]any{}
-	note := func(conf guestConfig, attached bool, reference func(disk map[string]any)) {
-		for _, key := range sortedKeys(conf) {
-			if !isDriveSlot(key) && !unusedRE.MatchString(key) {
-				continue
-			}
-			d := parseDrive(conf[key])
-			id, _, ok := volumeParts(d.file())
-			ofNode := d.file() == spareDisk && d["shared"] != "1"
-			if s := l.storages[id]; !ok && !ofNode || (s != nil && s.shared) {
-				continue
-			}
-			if disks[d.file()] == nil {
-				disks[d.file()] = l.localDisk(d)
-			}
-			describeUse(disks[d.file()], key, attached)
-			reference(disks[d.file()])
-		}
-	}
-	note(g.conf, true, func(map[string]any) {})
-	note(g.pending, false, func(disk map[string]any) { disk["referenced_in_pending"] = 1 })
-	for _, name := range sortedKeys(g.snapshots) {
-		note(g.snapshots[name], false, func(disk map[string]any) {
-			if disk["referenced_in_snapshot"] == nil {
-				disk["referenced_in_snapshot"] = map[string]any{}
-			}
-			snapshots, _ := disk["referenced_in_snapshot"].(map[string]any)
-			snapshots[name] = 1
-		})
-	}
 	list := []map[string]any{}
-	for _, volid := range sortedKeys(disks) {
-		list = append(list, disks[volid])
+	for _, u := range g.volumeUses() {
+		id, _, _ := volumeParts(u.volid)
+		if s := l.storages[id]; !u.shared && (s == nil || !s.shared) {
+			list = append(list, l.localDisk(u))
+		}
 	}
 	return list
 }
 
-func (l *Lab) localDisk(d drive) map[string]any {
+func (l *Lab) localDisk(u *volumeUse) map[string]any {
 	disk := map[string]any{
-		"volid": d.file(), "cdrom": boolInt(d.isCDROM()), "is_unused": 0, "is_attached": 0, "is_tpmstate": 0, "is_vmstate": 0,
-		"shared": boolInt(d["shared"] == "1"), "replicate": boolInt(d["replicate"] != "0"),
+		"volid": u.volid, "cdrom": boolInt(u.cdrom), "is_unused": boolInt(u.unused), "is_attached": boolInt(u.attached),
+		"is_tpmstate": boolInt(u.slot == "tpmstate0"), "is_vmstate": boolInt(u.vmstate), "shared": 0, "replicate": boolInt(u.replicate),
 	}
 	if l.has(localCloudInit) {
-		disk["is_cloudinit"] = boolInt(d.isCloudInit())
+		disk["is_cloudinit"] = boolInt(u.cloudInit)
 	}
-	if d["size"] != "" {
-		disk["size"] = d.size()
+	if u.size != 0 {
+		disk["size"] = u.size
+	}
+	if u.slot != "" {
+		disk["drivename"] = u.slot
+	}
+	if u.pending {
+		disk["referenced_in_pending"] = 1
+	}
+	if len(u.snapshots) > 0 {
+		snapshots := map[string]int{}
+		for _, name := range u.snapshots {
+			snapshots[name] = 1
+		}
+		disk["referenced_in_snapshot"] = snapshots
 	}
 	return disk
-}
-
-// describeUse adds what a slot says of a volume.
-func describeUse(disk map[string]any, key string, attached bool) {
-	switch {
-	case unusedRE.MatchString(key):
-		disk["is_unused"] = 1
-		return
-	case attached:
-		disk["is_attached"] = 1
-	}
-	disk["drivename"] = key
-	if key == "tpmstate0" {
-		disk["is_tpmstate"] = 1
-	}
-}
-
-// localImages are the images of a VM that are on no shared storage: PVE copies
-// none of them.
-func (l *Lab) localImages(g *guest) []string {
-	var images []string
-	for _, disk := range l.localDisks(g) {
-		volid, _ := disk["volid"].(string)
-		if disk["cdrom"] == 1 && !cloudDrive.MatchString(volid) {
-			images = append(images, volid)
-		}
-	}
-	return images
 }

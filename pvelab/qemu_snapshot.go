@@ -1,6 +1,7 @@
 package pvelab
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -173,6 +174,7 @@ func (t *task) prepareSnapshot(g *guest, name, description string, memory bool) 
 		snap["vmstate"], snap["runningmachine"] = state.volid, "pc-i440fx-10.0+pve0"
 	}
 	g.snapshots[name] = snap
+	t.lab.takeVolumeSnapshots(g, name)
 	g.conf["lock"] = "snapshot"
 	for _, key := range snap.drives() { // a container's are not mentioned.
 		if d := parseDrive(snap[key]); !d.isCDROM() {
@@ -194,10 +196,7 @@ func (l *Lab) allocState(g *guest, snapshot string) (*volume, error) {
 	if err != nil {
 		return nil, err
 	}
-	file := fmt.Sprintf("vm-%d-state-%s", g.vmid, snapshot)
-	if s.path != "" {
-		file += ".raw"
-	}
+	file := s.fileName(fmt.Sprintf("vm-%d-state-%s", g.vmid, snapshot), "raw")
 	return s.alloc(g.node, g.vmid, "raw", file, (2*g.memory()+500)*mib)
 }
 
@@ -241,6 +240,7 @@ func snapshotDelete(c *call) (any, error) {
 					return err
 				}
 			}
+			t.lab.deleteVolumeSnapshots(g, name)
 			return g.removeSnapshot(name)
 		}
 	}
@@ -282,7 +282,7 @@ func snapshotRollback(c *call) (any, error) {
 			return nil, err
 		}
 	}
-	prepare := func(*task) snapshotStep {
+	prepare := func(t *task) snapshotStep {
 		return func(g *guest) error {
 			if g.isTemplate() {
 				return fail("you can't rollback if vm is a template")
@@ -290,7 +290,7 @@ func snapshotRollback(c *call) (any, error) {
 			if _, err := g.snapshot(name); err != nil {
 				return err
 			}
-			if err := g.checkLock(); err != nil {
+			if err := cmp.Or(t.lab.checkRollback(g, name), g.checkLock()); err != nil {
 				return err
 			}
 			g.run = nil
@@ -334,22 +334,9 @@ func (l *Lab) rollBack(g *guest, name string) error {
 			return err
 		}
 	}
-	for _, key := range g.volumeKeys(snap) {
-		if d := parseDrive(snap[key]); !d.isCDROM() {
-			if err := l.resizeVolume(g.node, d.file(), d.size()); err != nil {
-				return err
-			}
-		}
-	}
+	l.rollBackVolumes(g, name)
 	g.conf, g.pending, g.pendingDelete = conf, guestConfig{}, map[string]bool{}
 	return nil
 }
 
-func (o guestConfig) holds(volid string) bool {
-	for _, key := range o.drives() {
-		if parseDrive(o[key]).file() == volid {
-			return true
-		}
-	}
-	return false
-}
+func (o guestConfig) holds(volid string) bool { return o.slotOf(volid) != "" }

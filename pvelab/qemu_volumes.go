@@ -65,7 +65,7 @@ func (c *call) resize(log logger) error {
 	if err := c.lab.resizeVolume(g.node, d.file(), size); err != nil {
 		return err
 	}
-	if g.run == nil {
+	if g.run == nil && v.storage.path != "" {
 		log("Image resized.")
 	}
 	d.setSize(size)
@@ -146,7 +146,8 @@ func (m *moving) checkMove() (*guest, drive, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	if have.storageID == m.storage && (m.format == "" || have.format == m.format) {
+	told := l.has(blockFormats) || imageSuffix(have.file) != ""
+	if have.storageID == m.storage && (m.format == "" || !told || have.format == m.format) {
 		return nil, nil, fail("you can't move to the same storage with same format")
 	}
 	s, err := l.storage(g.node, m.storage)
@@ -181,7 +182,7 @@ func (m *moving) copy(t *task) error {
 			return err
 		}
 		old = d.file()
-		v, err = m.newVolume(t, d)
+		v, err = m.newVolume(t, g, d)
 		return err
 	})
 	if err != nil {
@@ -197,17 +198,23 @@ func (m *moving) copy(t *task) error {
 	return t.step(func() error { return m.swap(t, g, d, v, old) })
 }
 
-func (m *moving) newVolume(t *task, d drive) (*volume, error) {
+func (m *moving) newVolume(t *task, g *guest, d drive) (*volume, error) {
 	if t.lab.has(copiesLogged) {
 		from, _, _ := volumeParts(d.file())
 		t.logf("copying volume '%s' from current storage '%s' to target storage '%s'", d.file(), from, m.storage)
+	}
+	if err := t.lab.checkMirror(g, m.slot, d, m.storage); err != nil {
+		return nil, fmt.Errorf("storage migration failed: %w", err)
 	}
 	t.logf("create full clone of drive %s (%s)", m.slot, d.file())
 	v, err := t.lab.copyTarget(m.c.node, m.vmid, d, m.storage, m.format, m.slot)
 	if err != nil {
 		return nil, fmt.Errorf("storage migration failed: %w", err)
 	}
-	t.logf("%s", allocLine(v))
+	if m.format != "" && m.format != v.format && t.lab.has(blockFormats) {
+		t.logf("format '%s' is not supported by the target storage '%s' - using '%s' instead", m.format, m.storage, v.format)
+	}
+	logAlloc(t.logf, v)
 	if t.lab.has(copiesLogged) {
 		t.logf("allocated target volume '%s'", v.volid)
 	}
@@ -225,7 +232,9 @@ func (m *moving) swap(t *task, g *guest, d drive, v *volume, old string) error {
 	}
 	delete(d, "format")
 	d["file"] = v.volid
-	d.setSize(v.size)
+	if isDriveSlot(m.slot) {
+		d.setSize(v.size)
+	}
 	g.conf[m.slot] = d.print()
 	if m.removeSource {
 		if t.lab.has(copiesLogged) {

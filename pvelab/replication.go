@@ -159,24 +159,57 @@ func (l *Lab) replicatesTo(vmid int, target string) bool {
 	return false
 }
 
-// checkReplicatable wants a volume on ZFS, the only storage that PVE replicates, and none on
-// another one of the node's own, unless the volume is left out.
-func (l *Lab) checkReplicatable(g *guest) error {
-	found := false
-	for _, key := range g.volumeKeys(g.conf) {
-		volume := parseDrive(g.conf[key])
-		id, _, ok := volumeParts(volume.file())
+// isReplicated reports whether a guest has a job to any node.
+func (l *Lab) isReplicated(vmid int) bool {
+	for _, j := range l.replications {
+		if j.guest == vmid {
+			return true
+		}
+	}
+	return false
+}
+
+// replicatable counts a guest's own volumes on ZFS, the only storage that PVE replicates. It
+// fails for one on another local storage, unless the volume is left out.
+func (l *Lab) replicatable(g *guest) (n int, err error) {
+	for _, u := range g.volumeUses() {
+		id, _, _ := volumeParts(u.volid)
 		s := l.storages[id]
-		if !ok || s == nil || s.shared || volume.isCDROM() || volume["replicate"] == "0" {
+		if s == nil || s.shared || u.cdrom || !u.replicate || !l.owns(g, u.volid) {
 			continue
 		}
-		if s.kind != "zfspool" {
-			return fail("missing replicate feature on volume '%s'", volume.file())
+		if s.kind != typeZFS {
+			return 0, fail("missing replicate feature on volume '%s'", u.volid)
 		}
-		found = true
+		n++
 	}
-	if !found {
+	return n, nil
+}
+
+func (l *Lab) checkReplicatable(g *guest) error {
+	n, err := l.replicatable(g)
+	if err == nil && n == 0 {
 		return fail("No replicatable volumes found")
+	}
+	return err
+}
+
+// checkNewReplicatable refuses to write a volume that would end a guest's replication.
+// Moving one is not checked.
+func (l *Lab) checkNewReplicatable(vmid int, set guestConfig, keys []string) error {
+	if !l.isReplicated(vmid) {
+		return nil
+	}
+	for _, key := range keys {
+		d := parseDrive(set[key])
+		id, name, isVolume := volumeParts(d.file())
+		switch s := l.storages[id]; {
+		case d["replicate"] == "0" || d.isCDROM() || name == "cloudinit":
+		case !isVolume && isDriveSlot(key):
+			return fail("cannot add non-managed/pass-through volume to a replicated VM")
+		case !isVolume || s != nil && !s.shared && s.kind != typeZFS:
+			return fail("cannot add non-replicatable volume to a replicated VM")
+		}
 	}
 	return nil
 }

@@ -140,6 +140,9 @@ func (l *Lab) endReplication(id string) {
 		fmt.Sprintf("%s: guest => %s %d, running => %d", id, l.guests[j.guest].typeName(), j.guest, boolInt(l.guests[j.guest].run != nil)),
 	}
 	problem := l.failing[id]
+	if _, err := l.replicatable(l.guests[j.guest]); err != nil {
+		problem = err.Error()
+	}
 	if !reached {
 		problem = fmt.Sprintf("command '/usr/bin/ssh -o 'BatchMode=yes' root@%s -- pvesr prepare-local-job %s' failed: exit code 255", target, id)
 	}

@@ -39,10 +39,8 @@ func (l *Lab) seedStorages() {
 	l.addStorage("local", "dir", 100*gib, map[string]string{
 		"path": "/var/lib/vz", "content": "iso,vztmpl,backup,snippets,import",
 	})
-	l.addStorage("local-lvm", "lvmthin", 400*gib, map[string]string{
-		"vgname": "pve", "thinpool": "data", "content": "images,rootdir",
-	})
-	l.addStorage("local-zfs", "zfspool", 400*gib, map[string]string{"pool": "rpool/data", "content": "images,rootdir"})
+	l.addDiskStorage(typeThin)
+	l.addDiskStorage(typeZFS)
 	l.addStorage("shared-nfs", "nfs", 2000*gib, map[string]string{
 		"server": "10.99.0.250", "export": "/export/pve", "path": "/mnt/pve/shared-nfs", "content": "images,rootdir,iso",
 	})
@@ -135,7 +133,7 @@ func (l *Lab) seedTemplate(t seedTemplate) error {
 // cloudInitFormat is the format of a cloud-init drive: PVE prefers qcow2 where
 // the storage has it.
 func (s *storage) cloudInitFormat() string {
-	if s.path == "" {
+	if s.path == "" && !s.chained() {
 		return "raw"
 	}
 	return "qcow2"

@@ -17,6 +17,8 @@ type storageState struct {
 	remote remote
 	// appliances are PVE's list of container templates.
 	appliances []appliance
+	// synchronous is set while a call works on volumes without a task.
+	synchronous bool
 }
 
 // storage is an entry of storage.cfg with its contents.
@@ -35,6 +37,9 @@ type storage struct {
 	volumes map[string]map[string]*volume
 	// total and base are bytes per node: the size, and what is used by others.
 	total, base int64
+	// slow and timeouts are those of [Faults.SlowPool].
+	slow     bool
+	timeouts int
 }
 
 // baseUsed is what a new storage reports as used before it holds a volume.
@@ -77,30 +82,19 @@ func (s *storage) enabled(node string) bool { return !s.disabled && s.on(node) }
 
 // resolveFormat is the wanted format where the storage knows it, else its own.
 func (s *storage) resolveFormat(wanted string) string {
-	if slices.Contains(storageKinds[s.kind].formats, wanted) {
+	if slices.Contains(s.formats(), wanted) {
 		return wanted
 	}
 	return s.defaultFormat()
-}
-
-// checkSpace fails with what QEMU's and LVM's tools say when a full storage
-// should hold more.
-func (s *storage) checkSpace(v volumeName) error {
-	switch {
-	case !s.lab.storageFull(s.id):
-		return nil
-	case s.path == "":
-		return fail("lvcreate '%s/%s' error:   Cannot create new thin volume, free space in thin pool %s/%s reached threshold.",
-			s.config["vgname"], v.file, s.config["vgname"], s.config["thinpool"])
-	default:
-		return fail("unable to create image: qemu-img: %s: Could not write to file: No space left on device", s.pathOf(v))
-	}
 }
 
 // defaultFormat is the format of an image that names none.
 func (s *storage) defaultFormat() string {
 	if f := s.config["format"]; f != "" {
 		return f
+	}
+	if s.kind == typeLVM && s.chained() {
+		return "qcow2"
 	}
 	return "raw"
 }
@@ -251,7 +245,7 @@ func nodeStorages(c *call) (any, error) {
 		if used, ok := info["used"].(int64); ok {
 			info["used_fraction"] = float64(used) / float64(s.total)
 		}
-		if c.params.boolean("format") {
+		if c.params.boolean("format") && s.enabled(c.node) {
 			s.addFormats(c.lab, info)
 		}
 		out = append(out, info)
@@ -281,18 +275,21 @@ func (s *storage) wanted(c *call) bool {
 	return true
 }
 
-// addFormats tells which image formats the storage knows.
+// addFormats tells which image formats the storage takes. 8.4 tells nothing of one that
+// has raw alone, such as LVM or RBD, and does not mind a configured default.
 func (s *storage) addFormats(l *Lab, info map[string]any) {
-	k := storageKinds[s.kind]
 	valid := map[string]int{}
-	for _, f := range k.formats {
+	for _, f := range s.formats() {
 		valid[f] = 1
 	}
-	info["format"] = []any{valid, s.defaultFormat()}
-	if l.has(storageFormats) {
-		info["formats"] = map[string]any{"supported": slices.Sorted(slices.Values(k.formats)), "default": s.defaultFormat()}
+	switch {
+	case l.has(storageFormats):
+		info["format"] = []any{valid, s.defaultFormat()}
+		info["formats"] = map[string]any{"supported": sortedKeys(valid), "default": s.defaultFormat()}
+	case len(valid) > 1:
+		info["format"] = []any{valid, "raw"}
 	}
-	if k.selectExisting {
+	if storageKinds[s.kind].selectExisting {
 		info["select_existing"] = 1
 	}
 }

@@ -98,7 +98,11 @@ func contentAlloc(c *call) (any, error) {
 	if s, err = c.lab.storage(c.node, s.id); err != nil {
 		return nil, err
 	}
-	v, err := s.alloc(c.node, c.params.integer("vmid"), format, file, kibibytes(c.params.str("size")))
+	var v *volume
+	err = c.withoutTask(func() (err error) {
+		v, err = s.alloc(c.node, c.params.integer("vmid"), format, file, kibibytes(c.params.str("size")))
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}

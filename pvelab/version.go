@@ -54,6 +54,16 @@ const (
 	uniqueNewTags = feature(pve92)
 	// machineRevisions: PVE has changed QEMU's newest machine.
 	machineRevisions = feature(pve92)
+	// quotaRollback: a rollback gives a ZFS subvolume the size that it had.
+	quotaRollback = feature(pve92)
+	// blockdevMirror: the target of a running VM's disk gets an aio setting of its own.
+	blockdevMirror = feature(pve90)
+	// blockFormats: PVE asks the storage for a volume's format; before it read the name's ending.
+	blockFormats = feature(pve90)
+	// tpmFormats: a TPM state need not be raw.
+	tpmFormats = feature(pve91)
+	// ctPreconditions: a container's migration has a check, as a VM's has.
+	ctPreconditions = feature(pve90)
 	// bareBooleans: a property string's default key takes "yes" and "on", too.
 	bareBooleans = feature(pve92)
 )

@@ -3,7 +3,6 @@ package pvelab
 import (
 	"fmt"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -25,6 +24,8 @@ type volume struct {
 	contentID string
 	// unpacked is the template that a container's root volume was made from.
 	unpacked string
+	// snapshots are oldest first.
+	snapshots []volumeSnapshot
 	// data are the bytes of an uploaded file, nil elsewhere.
 	data []byte
 	// saved is what a backup holds, nil elsewhere.
@@ -54,7 +55,6 @@ var (
 	imageFileRE  = regexp.MustCompile(`^(vm|base|subvol)-(\d+)-[^/\s]+\.(raw|qcow2|vmdk|subvol)$`)
 	imageNameRE  = regexp.MustCompile(`^(\d+)/([^/\s]+)$`)
 	linkedNameRE = regexp.MustCompile(`^(\d+)/([^/\s]+)/(\d+)/([^/\s]+)$`)
-	blockNameRE  = regexp.MustCompile(`^(vm|base|subvol)-(\d+)-\S+$`)
 	fileNameREs  = map[string]*regexp.Regexp{
 		"iso":      regexp.MustCompile(`^[^/]+\.(?i:iso|img)$`),
 		"vztmpl":   regexp.MustCompile(`^[^/]+\.(?i:tar|tar\.(gz|xz|zst|bz2))$`),
@@ -111,26 +111,6 @@ func (v *volumeName) parseImage(vmid, file string) error {
 	return nil
 }
 
-func (v *volumeName) parseBlock(kind string) error {
-	file := v.name
-	if parent, clone, linked := strings.Cut(v.name, "/"); linked && namesParents(kind) {
-		v.parent, file = parent, clone
-	}
-	m := blockNameRE.FindStringSubmatch(file)
-	if m == nil {
-		return fail("unable to parse %s volume name '%s'", strings.TrimSuffix(kind, "thin"), v.name)
-	}
-	v.content, v.file, v.format, v.vmid, v.base = "images", file, "raw", number(m[2]), m[1] == "base"
-	if m[1] == "subvol" {
-		v.format = "subvol"
-	}
-	return nil
-}
-
-// namesParents reports whether a block storage names a linked clone after its base
-// volume, too: base-9000-disk-0/vm-110-disk-0.
-func namesParents(kind string) bool { return kind == "zfspool" || kind == "rbd" }
-
 // fileFormat is the format that content lists show of a file.
 func fileFormat(content, file string) string {
 	switch content {
@@ -168,7 +148,7 @@ var directories = map[string]string{
 func (s *storage) pathOf(v volumeName) string {
 	switch {
 	case s.path == "":
-		return fmt.Sprintf("/dev/%s/%s", s.config["vgname"], v.file)
+		return s.blockPath(v)
 	case v.content == "images":
 		return fmt.Sprintf("%s/images/%d/%s", s.path, v.vmid, v.file)
 	default:
@@ -216,7 +196,7 @@ func (l *Lab) volumesOf(node string, vmid int) []*volume {
 func (s *storage) put(node string, name volumeName, size int64) *volume {
 	v := &volume{
 		volumeName: name, volid: s.id + ":" + name.name, storage: s,
-		size: size, ctime: s.lab.clock.Now().Unix(), contentID: newUUID(),
+		size: s.rounded(name.format, size), ctime: s.lab.clock.Now().Unix(), contentID: newUUID(),
 	}
 	v.used = occupied(v.format, size)
 	if v.content != "images" {
@@ -262,12 +242,23 @@ func (s *storage) alloc(node string, vmid int, format, file string, size int64) 
 		return nil, err
 	}
 	if s.at(node)[s.id+":"+name.name] != nil {
-		return nil, fail("disk image '%s' already exists", s.pathOf(name))
+		return nil, s.errExists(name)
 	}
 	if err := s.checkSpace(name); err != nil {
 		return nil, err
 	}
+	if s.timesOut() {
+		return nil, s.allocTimeout(node, name, size)
+	}
 	return s.put(node, name, size), nil
+}
+
+// volumePath is the name of a guest's image in a volume id.
+func (s *storage) volumePath(vmid int, file string) string {
+	if s.path == "" {
+		return file
+	}
+	return fmt.Sprintf("%d/%s", vmid, file)
 }
 
 // virtualSize is the size of the disk in bytes.
@@ -281,13 +272,7 @@ func (v *volume) virtualSize() int64 {
 // imageName checks an image's file name and makes it a volume name.
 func (s *storage) imageName(vmid int, format, file string) (volumeName, error) {
 	if s.path == "" {
-		if !slices.Contains(storageKinds[s.kind].formats, format) {
-			return volumeName{}, fail("unsupported format '%s' at /usr/share/perl5/PVE/Storage/LvmThinPlugin.pm line 84.", format)
-		}
-		if !strings.HasPrefix(file, fmt.Sprintf("vm-%d-", vmid)) && !strings.HasPrefix(file, fmt.Sprintf("subvol-%d-", vmid)) {
-			return volumeName{}, fail("illegal name '%s' - should be 'vm-%d-*'", file, vmid)
-		}
-		return s.parse(file)
+		return s.blockName(vmid, format, file)
 	}
 	m := imageFileRE.FindStringSubmatch(file)
 	if m == nil {
@@ -296,7 +281,7 @@ func (s *storage) imageName(vmid int, format, file string) (volumeName, error) {
 	if m[3] != format {
 		return volumeName{}, fail("illegal name '%s' - wrong extension for format ('%s != '%s')", file, m[3], format)
 	}
-	return s.parse(fmt.Sprintf("%d/%s", vmid, file))
+	return s.parse(s.volumePath(vmid, file))
 }
 
 // freeName is the first vm-<vmid>-disk-<n> that no image of the guest has,
@@ -312,11 +297,7 @@ func (s *storage) freeName(node string, vmid int, format string) (string, error)
 		if s.hasStem(node, stem) {
 			continue
 		}
-		file := prefix + "-" + stem
-		if s.path != "" {
-			file += "." + format
-		}
-		return file, nil
+		return s.fileName(prefix+"-"+stem, format), nil
 	}
 	return "", fail("unable to allocate an image name for VM %d in storage '%s'", vmid, s.id)
 }

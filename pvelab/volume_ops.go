@@ -26,6 +26,9 @@ func (l *Lab) freeVolume(node, volid string) error {
 	if v.protected {
 		return fail("cannot remove protected volume '%s' on '%s'", name.name, s.id)
 	}
+	if s.timesOut() {
+		return fail("command 'zfs destroy -r %s' failed: got timeout", s.dataset(name))
+	}
 	delete(s.at(node), volid)
 	return nil
 }
@@ -36,23 +39,24 @@ func (l *Lab) resizeVolume(node, volid string, size int64) error {
 	if err != nil {
 		return err
 	}
-	if v.format != "raw" && v.format != "qcow2" {
+	if v.format != "raw" && v.format != "qcow2" && v.storage.kind != typeZFS {
 		return fail("can't resize this image format")
 	}
 	if size > v.size && v.storage.lab.storageFull(v.storageID) {
 		return v.storage.checkSpace(v.volumeName)
 	}
-	v.size = size
+	v.size = v.storage.rounded(v.format, size)
 	return nil
 }
 
 // baseInUse reports whether linked clones depend on a volume.
 func (l *Lab) baseInUse(volid string) bool {
-	id, name, ok := strings.Cut(volid, ":")
-	s := l.storages[id]
-	if !ok || s == nil {
+	base, err := l.parseVolume(volid)
+	if err != nil || !base.base {
 		return false
 	}
+	s := l.storages[base.storageID]
+	name := s.volumePath(base.vmid, base.file)
 	for _, vols := range s.volumes {
 		for _, v := range vols {
 			if v.parent == name {
@@ -63,7 +67,7 @@ func (l *Lab) baseInUse(volid string) bool {
 	return false
 }
 
-// makeBase renames vm-… to base-…, which linked clones can build upon.
+// makeBase renames vm-… to base-… and ZFS's subvol-… to basevol-…, which linked clones can build upon.
 func (l *Lab) makeBase(node, volid string) (*volume, error) {
 	v, err := l.volume(node, volid)
 	if err != nil {
@@ -72,8 +76,12 @@ func (l *Lab) makeBase(node, volid string) (*volume, error) {
 	if v.base {
 		return nil, fail("create_base not possible with base image")
 	}
-	stem := strings.TrimSuffix(v.name, v.file)
-	return l.moveTo(node, v, stem+"base-"+strings.TrimPrefix(strings.TrimPrefix(v.file, "vm-"), "subvol-"))
+	prefix := "base-"
+	if v.storage.kind == typeZFS && v.format == "subvol" {
+		prefix = "basevol-"
+	}
+	_, rest, _ := strings.Cut(v.file, "-")
+	return l.moveTo(node, v, strings.TrimSuffix(v.name, v.file)+prefix+rest)
 }
 
 // moveTo gives a volume another name on its storage.
@@ -104,7 +112,7 @@ func (l *Lab) cloneVolume(node, baseVolid string, vmid int) (*volume, error) {
 	s := base.storage
 	format := "qcow2"
 	if s.path == "" {
-		format = "raw"
+		format = base.format
 	}
 	file, err := s.freeName(node, vmid, format)
 	if err != nil {
@@ -125,7 +133,7 @@ func (l *Lab) cloneVolume(node, baseVolid string, vmid int) (*volume, error) {
 		return nil, err
 	}
 	v := s.put(node, name, base.size)
-	v.contentID = base.contentID
+	v.contentID, v.unpacked = base.contentID, base.unpacked
 	return v, nil
 }
 
@@ -139,10 +147,7 @@ func (l *Lab) renameVolume(node, volid string, vmid int) (*volume, error) {
 	if err != nil {
 		return nil, err
 	}
-	name := file
-	if v.storage.path != "" {
-		name = fmt.Sprintf("%d/%s", vmid, file)
-	}
+	name := v.storage.volumePath(vmid, file)
 	if v.parent != "" {
 		name = v.parent + "/" + name
 	}
@@ -155,20 +160,16 @@ func (v *volume) nameOn(s *storage) (string, error) {
 	switch from := v.storage.kind; {
 	case from == s.kind:
 		return v.file, nil
-	case !slices.Contains(storageKinds[s.kind].formats, v.format):
+	case !slices.Contains(s.formats(), v.format):
 		return "", fail("unsupported format '%s' for storage type %s", v.format, s.kind)
-	case from == "zfspool" || s.kind == "zfspool":
+	case from == typeZFS || s.kind == typeZFS:
 		return "", fail("cannot migrate from storage type '%s' to '%s'", from, s.kind)
 	}
-	name := strings.TrimSuffix(v.file, "."+v.format)
-	if s.path != "" {
-		name += "." + v.format
-	}
-	return name, nil
+	return s.fileName(strings.TrimSuffix(v.file, "."+v.format), v.format), nil
 }
 
 // features of volumes by what they are (base, current or snap), as the plugins
-// of directories, of thin LVM and of LVM declare them.
+// of directories, of thin LVM and RBD, of ZFS and of LVM declare them.
 var (
 	fileFeatures = map[string]map[string][]string{
 		"snapshot": {"current": words("qcow2"), "snap": words("qcow2")},
@@ -184,9 +185,17 @@ var (
 		"copy":     {"base": words("raw"), "current": words("raw"), "snap": words("raw")},
 		"rename":   {"current": words("raw")},
 	}
+	zfsFeatures = map[string]map[string][]string{
+		"snapshot": {"current": words("raw subvol"), "snap": words("raw subvol")},
+		"clone":    {"base": words("raw subvol")},
+		"template": {"current": words("raw subvol")},
+		"copy":     {"base": words("raw subvol"), "current": words("raw subvol")},
+		"rename":   {"current": words("raw subvol")},
+	}
 	thickFeatures = map[string]map[string][]string{
-		"copy":   {"current": words("raw")},
-		"rename": {"current": words("raw")},
+		"snapshot": {"current": words("qcow2"), "snap": words("qcow2")},
+		"copy":     {"current": words("raw qcow2"), "snap": words("qcow2")},
+		"rename":   {"current": words("raw qcow2")},
 	}
 )
 
@@ -208,7 +217,9 @@ func (l *Lab) volumeHas(feature, volid, snapshot string) bool {
 	switch s := l.storages[name.storageID]; {
 	case s.path != "":
 		features = fileFeatures
-	case s.kind == "lvm":
+	case s.kind == typeZFS:
+		features = zfsFeatures
+	case s.kind == typeLVM:
 		features = thickFeatures
 	}
 	return slices.Contains(features[feature][state], name.format)

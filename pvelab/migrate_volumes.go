@@ -1,0 +1,234 @@
+package pvelab
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// volumeUse is what the configuration, the pending changes and the snapshots of a guest
+// say of a volume.
+type volumeUse struct {
+	volid string
+	// slot is the last one that names it, size the first that is told.
+	slot string
+	size int64
+	// snapshots are those that name it.
+	snapshots []string
+
+	attached, unused, pending, vmstate  bool
+	cdrom, cloudInit, shared, replicate bool
+}
+
+// volumeUses are sorted by volume id.
+func (g *guest) volumeUses() []*volumeUse {
+	uses := map[string]*volumeUse{}
+	note := func(conf guestConfig, reference func(u *volumeUse)) {
+		for _, key := range sortedKeys(conf) {
+			d := parseDrive(conf[key])
+			if !g.isVolumeKey(key) && !unusedRE.MatchString(key) && key != "vmstate" || d.file() == "none" {
+				continue
+			}
+			if uses[d.file()] == nil {
+				uses[d.file()] = &volumeUse{volid: d.file(), cdrom: true}
+			}
+			uses[d.file()].add(g, key, d)
+			reference(uses[d.file()])
+		}
+	}
+	note(g.conf, func(u *volumeUse) { u.attached = u.attached || !u.unused })
+	note(g.pending, func(u *volumeUse) { u.pending = true })
+	for _, name := range sortedKeys(g.snapshots) {
+		note(g.snapshots[name], func(u *volumeUse) { u.snapshots = append(u.snapshots, name) })
+	}
+	return slices.SortedFunc(maps.Values(uses), func(a, b *volumeUse) int { return strings.Compare(a.volid, b.volid) })
+}
+
+func (u *volumeUse) add(g *guest, key string, d drive) {
+	u.cdrom = u.cdrom && d.isCDROM()
+	u.cloudInit = u.cloudInit || d.isCloudInit()
+	u.shared = u.shared || d["shared"] == "1"
+	u.replicate = u.replicate || d["replicate"] != "0"
+	u.unused = u.unused || unusedRE.MatchString(key)
+	u.vmstate = u.vmstate || key == "vmstate"
+	if u.size == 0 {
+		u.size = d.size()
+	}
+	if g.isVolumeKey(key) {
+		u.slot = key
+	}
+}
+
+// localVolume is a volume that a migration has to copy.
+type localVolume struct {
+	*volume
+
+	// mirrored: QEMU copies it while the VM runs, to any storage and in that one's format.
+	// replicated: the target node has it on the same storage.
+	mirrored, replicated bool
+}
+
+// scan lists the volumes that have to be copied, and logs what stands against each of
+// those that cannot be.
+func (m *migration) scan(t *task, g *guest, check func(*volumeUse, localVolume) error) (locals []localVolume, ok bool) {
+	ok = true
+	for _, u := range g.volumeUses() {
+		local, err := m.local(g, u)
+		if err == nil && local.volume != nil {
+			locals = append(locals, local)
+			err = check(u, local)
+		}
+		if err != nil {
+			m.logf(t, "can't migrate local %s '%s': %s", volumeWord[g.kind], u.volid, err)
+			ok = false
+		}
+	}
+	return locals, ok
+}
+
+var volumeWord = map[string]string{kindQemu: "disk", kindLXC: "volume"}
+
+// local finds the volume of a use; there is none where nothing has to be copied.
+func (m *migration) local(g *guest, u *volumeUse) (localVolume, error) {
+	l := m.lab
+	id, _, isVolume := volumeParts(u.volid)
+	switch {
+	case g.kind == kindLXC && (!isVolume || newRE.MatchString(u.volid)):
+		return localVolume{}, nil
+	case u.volid == "cdrom":
+		return localVolume{}, fail("can't migrate local cdrom drive")
+	case !isVolume && u.shared:
+		return localVolume{}, nil
+	case !isVolume:
+		return localVolume{}, fail("local file/device")
+	}
+	s, err := l.storageConfig(id)
+	if err != nil || s.shared {
+		return localVolume{}, err
+	}
+	if u.cdrom && !u.cloudInit {
+		return localVolume{}, fail("local cdrom image")
+	}
+	v, err := l.volume(m.from, u.volid)
+	if err != nil {
+		return localVolume{}, err
+	}
+	replicated := s.kind == typeZFS && u.replicate && !u.cdrom && l.replicatesTo(g.vmid, m.to)
+	mirrored := m.online && u.attached && !u.cloudInit && u.slot != "tpmstate0" && !replicated
+	return localVolume{volume: v, mirrored: mirrored, replicated: replicated}, nil
+}
+
+// transfer copies the volumes to the target node and, when all are there, has the guest
+// name the copies. After a failure the copies are removed.
+func (m *migration) transfer(t *task, locals []localVolume) error {
+	slices.SortStableFunc(locals, func(a, b localVolume) int { return boolInt(a.mirrored) - boolInt(b.mirrored) })
+	var copies []*volume
+	err := func() error {
+		for _, v := range locals {
+			m.logf(t, "copying local disk image '%s'", v.volid)
+			if err := t.sleep(copyTime(v.size)); err != nil {
+				return err
+			}
+			err := t.step(func() error {
+				made, err := m.copyVolume(v)
+				if err == nil {
+					copies = append(copies, made)
+				}
+				return err
+			})
+			if err != nil {
+				return fmt.Errorf("storage migration for '%s' to storage '%s' failed - %w", v.volid, orDefault(m.storage, v.storageID), err)
+			}
+		}
+		return t.sleep(switchTime)
+	}()
+	if errors.Is(err, errTaskLost) {
+		return err
+	}
+	t.lab.locked(func() {
+		if err == nil {
+			m.finish(locals, copies)
+			return
+		}
+		for _, v := range copies {
+			delete(v.storage.at(m.to), v.volid)
+		}
+	})
+	return err
+}
+
+// copyVolume puts a copy on the target node, under the same name where that is free there.
+func (m *migration) copyVolume(v localVolume) (*volume, error) {
+	id := orDefault(m.storage, v.storageID)
+	if v.replicated {
+		id = v.storageID
+	}
+	s, err := m.lab.storage(m.to, id)
+	if err != nil {
+		return nil, err
+	}
+	format, file := s.resolveFormat(v.format), ""
+	if !v.mirrored {
+		if file, err = v.nameOn(s); err != nil {
+			return nil, err
+		}
+	}
+	name, err := s.parse(s.volumePath(m.vmid, file))
+	if file == "" || err == nil && s.at(m.to)[s.id+":"+name.name] != nil {
+		if file, err = s.freeName(m.to, m.vmid, format); err == nil {
+			name, err = s.parse(s.volumePath(m.vmid, file))
+		}
+	}
+	if err == nil {
+		err = s.checkSpace(name)
+	}
+	if err != nil {
+		return nil, err
+	}
+	made := s.put(m.to, name, v.size)
+	made.contentID, made.unpacked, made.snapshots = v.contentID, v.unpacked, slices.Clone(v.snapshots)
+	return made, nil
+}
+
+// finish hands the guest to the target node, unlocked and with the copies for its volumes.
+func (m *migration) finish(locals []localVolume, copies []*volume) {
+	g := m.lab.guests[m.vmid]
+	if g == nil {
+		return
+	}
+	renamed := map[string]string{}
+	for i, v := range locals {
+		renamed[v.volid] = copies[i].volid
+		delete(v.storage.at(m.from), v.volid)
+	}
+	for _, conf := range append(mapValues(g.snapshots), g.conf, g.pending) {
+		for key, value := range conf {
+			old := parseDrive(value).file()
+			if renamed[old] != "" && (g.isVolumeKey(key) || unusedRE.MatchString(key) || key == "vmstate") {
+				conf[key] = strings.Replace(value, old, renamed[old], 1)
+			}
+		}
+	}
+	delete(g.conf, "lock")
+	g.node = m.to
+	m.lab.turnReplications(m.vmid)
+}
+
+// abort ends a migration that has failed before anything was done.
+func (m *migration) abort(t *task, err error) error {
+	m.logf(t, "ERROR: migration aborted (duration %s): %s", m.duration(t), strings.TrimSpace(err.Error()))
+	return fail("migration aborted")
+}
+
+// cleanUp unlocks the guest of a migration that has failed later.
+func (m *migration) cleanUp(t *task, err error) {
+	m.logf(t, "ERROR: %s", err)
+	m.logf(t, "aborting phase 1 - cleanup resources")
+	t.lab.locked(func() {
+		if g := m.lab.guests[m.vmid]; g != nil {
+			delete(g.conf, "lock")
+		}
+	})
+}

@@ -1,0 +1,67 @@
+package pvelab
+
+import (
+	"regexp"
+	"slices"
+)
+
+// checkMirror refuses what QEMU cannot copy of a running VM's drive to a storage.
+func (l *Lab) checkMirror(g *guest, key string, d drive, storageID string) error {
+	if g.run == nil || !isDriveSlot(key) {
+		return nil
+	}
+	if key == "tpmstate0" {
+		return fail("cannot move TPM state while VM is running")
+	}
+	own, _, _ := volumeParts(d.file())
+	from, to := l.storages[own], l.storages[storageID]
+	if key == "efidisk0" || d.isCloudInit() || from == nil || to == nil || from == to {
+		return nil
+	}
+	direct := d["cache"] == "" || slices.Contains(words("off none directsync"), d["cache"])
+	usesRing := d["aio"] == "io_uring" || d["aio"] == "" && !l.usesBlockdev(g) && from.takesIOURing(direct)
+	if usesRing && !to.takesIOURing(direct) {
+		return fail("target storage is known to cause issues with aio=io_uring (used by current drive)")
+	}
+	return nil
+}
+
+// takesIOURing reports whether a disk on the storage uses io_uring by default.
+func (s *storage) takesIOURing(direct bool) bool {
+	return s.kind != typeLVM && s.kind != "cifs" && (s.kind != typeRBD || s.config["krbd"] != "1" || direct)
+}
+
+var machineVersionRE = regexp.MustCompile(`-(\d+)\.\d+`)
+
+// usesBlockdev reports whether the target of a mirror gets an aio setting of its own: from
+// machine version 10.
+func (l *Lab) usesBlockdev(g *guest) bool {
+	pinned := machineVersionRE.FindStringSubmatch(g.conf["machine"])
+	return l.has(blockdevMirror) && (pinned == nil || number(pinned[1]) >= 10)
+}
+
+// slotOf is the first slot that holds a volume, or "".
+func (o guestConfig) slotOf(volid string) string {
+	for _, key := range o.drives() {
+		if parseDrive(o[key]).file() == volid {
+			return key
+		}
+	}
+	return ""
+}
+
+// endMirror ends the copy of a running VM's disk for another drive: its file systems are
+// frozen meanwhile. Without an agent the VM is suspended and then resumed, also one that
+// was paused before.
+func (l *Lab) endMirror(g *guest, key string, log logger) {
+	log("drive mirror is starting for drive-%s", key)
+	log("all 'mirror' jobs are ready")
+	if l.answers(g) {
+		log("issuing guest agent 'guest-fsfreeze-freeze' command")
+		log("issuing guest agent 'guest-fsfreeze-thaw' command")
+		return
+	}
+	log("suspend vm")
+	log("resume vm")
+	g.run.paused = false
+}

@@ -1,0 +1,47 @@
+package pvelab
+
+import (
+	"fmt"
+	"maps"
+)
+
+// diskStorages are the storages of [Lab.DiskStorage] by type.
+var diskStorages = map[string]struct {
+	id     string
+	config map[string]string
+}{
+	"dir":    {"local-dir", map[string]string{"path": "/var/lib/disks"}},
+	typeLVM:  {"local-thick", map[string]string{"vgname": "thick"}},
+	typeThin: {"local-lvm", map[string]string{"vgname": "pve", "thinpool": "data"}},
+	typeZFS:  {"local-zfs", map[string]string{"pool": "rpool/data"}},
+	typeRBD:  {"ceph", map[string]string{"pool": "rbd"}},
+}
+
+// DiskStorage returns the id of a storage of a type for the disks of VMs and the volumes
+// of containers, on all nodes, and adds it where the lab lacks it:
+//
+//	dir      local-dir
+//	lvm      local-thick
+//	lvmthin  local-lvm
+//	zfspool  local-zfs
+//	rbd      ceph (shared)
+//
+// It panics on another type.
+func (l *Lab) DiskStorage(storageType string) string {
+	wanted, known := diskStorages[storageType]
+	if !known {
+		panic(fmt.Sprintf("pvelab: no disk storage of type %q, only of %v", storageType, sortedKeys(diskStorages)))
+	}
+	l.locked(func() { l.addDiskStorage(storageType) })
+	return wanted.id
+}
+
+func (l *Lab) addDiskStorage(storageType string) {
+	wanted := diskStorages[storageType]
+	if l.storages[wanted.id] != nil {
+		return
+	}
+	config := maps.Clone(wanted.config)
+	config["content"] = "images,rootdir"
+	l.addStorage(wanted.id, storageType, 400*gib, config)
+}

@@ -1,0 +1,149 @@
+package pvelab
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+)
+
+// The storage types that keep volumes and no files.
+const (
+	typeLVM  = "lvm"
+	typeThin = "lvmthin"
+	typeZFS  = "zfspool"
+	typeRBD  = "rbd"
+)
+
+var (
+	blockNameRE = regexp.MustCompile(`^(vm|base)-(\d+)-\S+$`)
+	zfsNameRE   = regexp.MustCompile(`^(vm|base|subvol|basevol)-(\d+)-\S+$`)
+)
+
+func (v *volumeName) parseBlock(kind string) error {
+	file, names, word := v.name, blockNameRE, strings.TrimSuffix(kind, "thin")
+	if kind == typeZFS {
+		names, word = zfsNameRE, "zfs"
+	}
+	if parent, clone, linked := strings.Cut(v.name, "/"); linked && namesParents(kind) {
+		v.parent, file = parent, clone
+	}
+	m := names.FindStringSubmatch(file)
+	if m == nil {
+		return fail("unable to parse %s volume name '%s'", word, v.name)
+	}
+	v.content, v.file, v.format, v.vmid, v.base = "images", file, "raw", number(m[2]), strings.HasPrefix(m[1], "base")
+	switch {
+	case strings.HasSuffix(m[1], "vol"):
+		v.format = "subvol"
+	case kind == typeLVM && strings.HasSuffix(file, ".qcow2"):
+		v.format = "qcow2"
+	}
+	return nil
+}
+
+// namesParents reports whether a block storage names a linked clone after its base
+// volume, too: base-9000-disk-0/vm-110-disk-0. Only there a clone holds its template.
+func namesParents(kind string) bool { return kind == typeZFS || kind == typeRBD }
+
+// chained reports whether the storage keeps snapshots as a chain of qcow2 volumes.
+func (s *storage) chained() bool { return s.config["snapshot-as-volume-chain"] == "1" }
+
+// formats are the image formats that the storage takes.
+func (s *storage) formats() []string {
+	known := storageKinds[s.kind].formats
+	if len(known) == 0 || s.kind == typeLVM && !s.chained() {
+		return []string{"raw"}
+	}
+	return known
+}
+
+// fileName is the name of a volume of a format: files, and qcow2 on LVM, end with it.
+func (s *storage) fileName(stem, format string) string {
+	if s.path != "" || s.kind == typeLVM && format == "qcow2" {
+		return stem + "." + format
+	}
+	return stem
+}
+
+// rounded is the size in bytes that a volume gets: LVM has extents of 4 MiB, ZFS
+// volumes and RBD images have whole MiB.
+func (s *storage) rounded(format string, size int64) int64 {
+	unit := int64(1)
+	switch {
+	case s.kind == typeLVM || s.kind == typeThin:
+		unit = 4 * mib
+	case s.kind == typeRBD || s.kind == typeZFS && format == "raw":
+		unit = mib
+	}
+	return (size + unit - 1) / unit * unit
+}
+
+// blockName checks format and name of a new volume. RBD makes a raw image whatever
+// is asked for.
+func (s *storage) blockName(vmid int, format, file string) (volumeName, error) {
+	prefix := "vm"
+	switch {
+	case format == "raw" || s.kind == typeRBD:
+	case format == "subvol" && s.kind == typeZFS:
+		prefix = "subvol"
+	case format == "qcow2" && s.kind == typeLVM && !s.chained():
+		return volumeName{}, fail("snapshot-as-volume-chain option need to be enabled to use qcow2 format")
+	case format == "qcow2" && s.kind == typeLVM:
+	case s.kind == typeThin:
+		return volumeName{}, fail("unsupported format '%s' at /usr/share/perl5/PVE/Storage/LvmThinPlugin.pm line 84.", format)
+	default:
+		return volumeName{}, fail("unsupported format '%s'", format)
+	}
+	if !strings.HasPrefix(file, fmt.Sprintf("%s-%d-", prefix, vmid)) {
+		return volumeName{}, fail("illegal name '%s' - should be '%s-%d-*'", file, prefix, vmid)
+	}
+	return s.parse(file)
+}
+
+// blockPath is where a node finds a volume of a block storage.
+func (s *storage) blockPath(v volumeName) string {
+	switch {
+	case s.kind == typeRBD:
+		return fmt.Sprintf("rbd:%s/%s:conf=/etc/pve/ceph.conf", orDefault(s.config["pool"], "rbd"), v.file)
+	case s.kind == typeZFS && v.format == "subvol":
+		return orDefault(s.config["mountpoint"], "/"+s.config["pool"]) + "/" + v.file
+	case s.kind == typeZFS:
+		return "/dev/zvol/" + s.dataset(v)
+	}
+	return fmt.Sprintf("/dev/%s/%s", s.config["vgname"], v.file)
+}
+
+// dataset is the name that ZFS has for a volume.
+func (s *storage) dataset(v volumeName) string { return s.config["pool"] + "/" + v.file }
+
+// errExists is what the storage's tools say of a name that is taken, such as that of a
+// leftover cloud-init volume.
+func (s *storage) errExists(v volumeName) error {
+	switch s.kind {
+	case typeLVM, typeThin:
+		group := s.config["vgname"]
+		return fail("lvcreate '%s/%s' error:   Logical Volume \"%s\" already exists in volume group \"%s\"", group, v.file, v.file, group)
+	case typeZFS:
+		return fail("zfs error: cannot create '%s': dataset already exists", s.dataset(v))
+	case typeRBD:
+		return fail("rbd create '%s' error: rbd: create error: (17) File exists", v.file)
+	}
+	return fail("disk image '%s' already exists", s.pathOf(v))
+}
+
+// checkSpace fails with what the storage's tools say when a full storage should hold more.
+func (s *storage) checkSpace(v volumeName) error {
+	switch {
+	case !s.lab.storageFull(s.id):
+		return nil
+	case s.kind == typeZFS:
+		return fail("zfs error: cannot create '%s': out of space", s.dataset(v))
+	case s.kind == typeRBD:
+		return fail("rbd create '%s' error: rbd: create error: (28) No space left on device", v.file)
+	case s.path == "":
+		return fail("lvcreate '%s/%s' error:   Cannot create new thin volume, free space in thin pool %s/%s reached threshold.",
+			s.config["vgname"], v.file, s.config["vgname"], s.config["thinpool"])
+	default:
+		return fail("unable to create image: qemu-img: %s: Could not write to file: No space left on device", s.pathOf(v))
+	}
+}
