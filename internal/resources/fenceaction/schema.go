@@ -88,7 +88,9 @@ func takenAttribute() schema.Attribute {
 }
 
 func flag(doc string) schema.Attribute {
-	return schema.BoolAttribute{Optional: true, MarkdownDescription: doc + " `false` unless given."}
+	return schema.BoolAttribute{
+		Optional: true, Computed: true, PlanModifiers: []planmodifier.Bool{keepDefault{}}, MarkdownDescription: doc + " Defaults to `false`.",
+	}
 }
 
 // addTarget adds what to fence; another target is another fence.
@@ -114,8 +116,8 @@ func addTarget(all map[string]schema.Attribute) {
 }
 
 func addConditions(all map[string]schema.Attribute) {
-	all["timeout"] = duration(fences.Docs["timeout"])
-	all["guest_timeout"] = duration(fences.Docs["guest_timeout"])
+	all["timeout"] = duration(fences.Docs["timeout"], fences.DefaultTimeout)
+	all["guest_timeout"] = duration(fences.Docs["guest_timeout"], fences.DefaultGuestTimeout)
 	all["require_durable"] = flag(fences.Docs["require_durable"])
 	all["precondition"] = schema.SingleNestedAttribute{
 		Optional: true, MarkdownDescription: fences.Docs["precondition"],
@@ -132,6 +134,9 @@ func addConditions(all map[string]schema.Attribute) {
 	}
 }
 
-func duration(doc string) schema.Attribute {
-	return schema.StringAttribute{Optional: true, MarkdownDescription: doc, Validators: []validator.String{framework.Duration()}}
+func duration(doc, byDefault string) schema.Attribute {
+	return schema.StringAttribute{
+		Optional: true, Computed: true, PlanModifiers: []planmodifier.String{keepDefault{byDefault}},
+		MarkdownDescription: doc, Validators: []validator.String{framework.Duration()},
+	}
 }
