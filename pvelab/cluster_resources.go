@@ -105,6 +105,9 @@ func (l *Lab) guestFigures(g *guest) map[string]any {
 		"name": s["name"], "status": s["status"], "template": boolInt(g.isTemplate()), "maxcpu": s["cpus"],
 		"diskread": 0, "diskwrite": 0,
 	}
+	if g.inPrelaunch() {
+		out["status"] = g.qmpStatus()
+	}
 	for _, k := range words("uptime cpu maxmem mem maxdisk disk netin netout memhost") {
 		if v, ok := s[k]; ok {
 			out[k] = v

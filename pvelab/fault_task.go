@@ -29,6 +29,10 @@ type TaskFault struct {
 	Warnings []string `json:"warnings,omitempty"`
 	// Hold stops the task in its middle until Release or Remove.
 	Hold bool `json:"hold,omitempty"`
+	// Phase has Hold stop a task of the type vzdump in that phase: of the first guest
+	// that reaches it, or of Guest.
+	Phase BackupPhase `json:"phase,omitempty"`
+	Guest int         `json:"guest,omitempty"`
 }
 
 // TaskLockTimeout is a task that could not take a guest's lock.
@@ -48,6 +52,9 @@ type taskFault struct {
 
 // AddTask asks for a fault of tasks and returns its number.
 func (f *Faults) AddTask(fault TaskFault) (int, error) {
+	if err := fault.Phase.check(); err != nil {
+		return 0, err
+	}
 	t := &taskFault{TaskFault: fault, quota: newQuota(fault.Skip, fault.Times), holding: newHolding()}
 	for _, field := range []struct {
 		expr string
@@ -154,7 +161,7 @@ func (p *taskPlan) begin(t *task) error {
 
 // hold waits for the release, once per task.
 func (p *taskPlan) hold(t *task) error {
-	if p.fault == nil || !p.fault.Hold || t.held {
+	if p.fault == nil || !p.fault.Hold || p.fault.Phase != "" || t.held {
 		return nil
 	}
 	t.held = true

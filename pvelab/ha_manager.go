@@ -268,7 +268,8 @@ func (l *Lab) act(sid string, s *haService) {
 	if s.busy || g == nil || n == nil || !l.reaches(n) || n.leaving {
 		return
 	}
-	up, isUp := g.run != nil, func() bool { return g.run != nil }
+	isUp := func() bool { return g.run != nil && !g.inPrelaunch() }
+	up := isUp()
 	switch s.state {
 	case haMigrate:
 		if s.result == haPending {

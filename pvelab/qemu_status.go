@@ -72,6 +72,9 @@ func (g *guest) status() string {
 }
 
 func (g *guest) qmpStatus() string {
+	if g.inPrelaunch() {
+		return "prelaunch"
+	}
 	if g.run != nil && g.run.paused {
 		return "paused"
 	}

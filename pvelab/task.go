@@ -103,7 +103,7 @@ func (t *task) work(run func(t *task) error) {
 			err = t.plan.finish(t)
 		}
 	}
-	if context.Cause(t.ctx) == errTaskLost { //nolint:errorlint // the cause itself.
+	if t.isLost() {
 		err = errTaskLost
 	}
 	t.lab.tasks.retire(t, err)
@@ -160,6 +160,11 @@ func (t *task) sleep(d time.Duration) error {
 	if err := t.plan.hold(t); err != nil {
 		return err
 	}
+	return t.pause(d)
+}
+
+// pause is sleep where no fault holds the task.
+func (t *task) pause(d time.Duration) error {
 	if t.instant {
 		return nil
 	}
@@ -168,6 +173,9 @@ func (t *task) sleep(d time.Duration) error {
 	}
 	return nil
 }
+
+// isLost reports whether the task's node went away.
+func (t *task) isLost() bool { return errors.Is(context.Cause(t.ctx), errTaskLost) }
 
 // running reports whether the task has not ended, and its exit status if it has.
 func (t *task) running() (bool, string) {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 )
@@ -43,7 +44,7 @@ type savedVolume struct {
 
 func backUp(c *call) (any, error) {
 	b := &backup{
-		c: c, params: maps.Clone(c.params), storage: orDefault(c.params.str("storage"), "local"), mode: orDefault(c.params.str("mode"), "snapshot"),
+		c: c, params: maps.Clone(c.params), storage: orDefault(c.params.str("storage"), "local"), mode: orDefault(c.params.str("mode"), modeSnapshot),
 	}
 	if c.params.has("prune-backups") {
 		if err := c.require("/storage/"+b.storage, "Datastore.Allocate"); err != nil {
@@ -62,6 +63,7 @@ func backUp(c *call) (any, error) {
 	if len(b.vmids) == 0 {
 		return statusOK, nil
 	}
+	slices.Sort(b.vmids)
 	if err := c.require("/storage/"+b.storage, "Datastore.AllocateSpace"); err != nil {
 		return nil, err
 	}
@@ -110,6 +112,9 @@ func (b *backup) work(t *task) error {
 			t.logf("ERROR: Backup of VM %d failed - %s", vmid, interrupted(err))
 			t.logf("INFO: Failed at %s", t.lab.clock.Now().UTC().Format(time.DateTime))
 		}
+		if errors.Is(err, errInterrupted) {
+			break
+		}
 	}
 	if b.failed {
 		t.logf("INFO: Backup job finished with errors")
@@ -122,6 +127,9 @@ func (b *backup) work(t *task) error {
 // begin finds the storage, and what it keeps of backups unless told otherwise.
 func (b *backup) begin() error {
 	s, err := b.c.lab.storage(b.c.node, b.storage)
+	if err != nil && s != nil {
+		return fail("could not activate storage '%s': %s", b.storage, err)
+	}
 	if err != nil {
 		return fail("could not get storage information for '%s': %s", b.storage, err)
 	}
@@ -132,55 +140,51 @@ func (b *backup) begin() error {
 	return nil
 }
 
-// guest backs up one guest, which has the lock "backup" meanwhile.
-func (b *backup) guest(t *task, vmid int) error {
-	var g *guest
-	err := t.step(func() (err error) {
-		if g = t.lab.guests[vmid]; g == nil {
-			return fail("unable to find VM '%d'", vmid)
-		}
-		t.logf("INFO: Starting Backup of VM %d (%s)", vmid, g.kind)
-		t.logf("INFO: Backup started at %s", t.lab.clock.Now().UTC().Format(time.DateTime))
-		t.logf("INFO: status = %s", map[bool]string{true: "running", false: "stopped"}[g.run != nil])
-		if err := g.checkLock(); err != nil {
+// archive reads the guest and stores the backup. A file appears when it is complete; a Proxmox
+// Backup Server lists the backup from the start, and removes one that fails.
+func (b *guestBackup) archive() error {
+	t, g := b.t, b.g
+	var held *saved
+	var listed *volume
+	began := t.lab.clock.Now()
+	file := fmt.Sprintf("vzdump-%s-%d-%s.%s", g.kind, g.vmid, began.UTC().Format("2006_01_02-15_04_05"), b.extension(g.kind))
+	err := t.step(func() error {
+		held = t.lab.save(g)
+		s, err := t.lab.storage(b.c.node, b.storage)
+		if err != nil {
 			return err
 		}
-		g.conf["lock"] = "backup"
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	defer t.lab.locked(func() {
-		if g.conf["lock"] == "backup" {
-			delete(g.conf, "lock")
+		if s.kind != kindPBS {
+			t.logf("INFO: creating vzdump archive '%s/dump/%s'", s.path, file)
+			return nil
 		}
+		if listed, err = s.beginOnPBS(g, began); err == nil {
+			t.logf("INFO: creating Proxmox Backup Server archive '%s'", listed.file)
+		}
+		return err
 	})
-	return b.archive(t, g)
+	if err == nil {
+		err = b.read(held.size())
+	}
+	if err == nil {
+		err = t.step(func() error { return b.keepArchive(held, file, listed) })
+	}
+	if err != nil && listed != nil {
+		t.lab.locked(func() { delete(listed.storage.at(b.c.node), listed.volid) })
+	}
+	return err
 }
 
-func (b *backup) archive(t *task, g *guest) error {
-	var held *saved
-	var began time.Time
-	err := t.step(func() error {
-		began = t.lab.clock.Now()
-		held = t.lab.save(g)
-		b.logVolumes(t, g, held)
-		return b.overLimit(g)
-	})
-	if err != nil {
+func (b *guestBackup) read(size int64) error {
+	if b.g.kind == kindQemu {
+		if err := b.beginJob(); err != nil {
+			return err
+		}
+	}
+	if err := b.reach(BackupCopying); err != nil {
 		return err
 	}
-	file := fmt.Sprintf("vzdump-%s-%d-%s.%s", g.kind, g.vmid, began.UTC().Format("2006_01_02-15_04_05"), b.extension(g.kind))
-	var size int64
-	for _, v := range held.volumes {
-		size += v.size
-	}
-	t.logf("INFO: creating vzdump archive '%s'", b.path(file))
-	if err := b.copy(t, g.kind, size); err != nil {
-		return err
-	}
-	return t.step(func() error { return b.keepArchive(t, g, held, file, size) })
+	return b.copy(b.t, b.g.kind, size)
 }
 
 // copy takes the time that reading the volumes needs; of a VM's QEMU tells the progress.
@@ -190,7 +194,6 @@ func (b *backup) copy(t *task, kind string, size int64) error {
 		t.logf("INFO: Total bytes written: %d (%s, 240MiB/s)", size/100, formatSize(size/100))
 		return err
 	}
-	t.logf("INFO: started backup task '%s'", newUUID())
 	const steps = 4
 	for i := range steps {
 		if err := t.sleep(copyTime(size) / steps); err != nil {
@@ -202,18 +205,23 @@ func (b *backup) copy(t *task, kind string, size int64) error {
 	return nil
 }
 
-// keepArchive puts the finished file on the storage and removes older ones.
-func (b *backup) keepArchive(t *task, g *guest, held *saved, file string, size int64) error {
+// keepArchive stores the finished backup and removes older ones. v is the one that a Proxmox
+// Backup Server lists already, nil for a file.
+func (b *guestBackup) keepArchive(held *saved, file string, v *volume) error {
+	t, g := b.t, b.g
 	s, err := t.lab.storage(b.c.node, b.storage)
 	if err != nil {
 		return err
 	}
-	v, err := s.addFile(b.c.node, "backup/"+file, size/100+1)
-	if err != nil {
-		return err
+	if v == nil {
+		if v, err = s.addFile(b.c.node, "backup/"+file, held.size()/100+1); err != nil {
+			return err
+		}
+		t.logf("INFO: archive file size: %dMB", v.size>>20)
+	} else {
+		v.size = held.size() + int64(len(held.file()))
 	}
 	v.saved = held
-	t.logf("INFO: archive file size: %dMB", v.size>>20)
 	if template := b.params.str("notes-template"); template != "" {
 		t.logf("INFO: adding notes to backup")
 		v.notes = t.lab.notesOf(g, template)
@@ -225,8 +233,6 @@ func (b *backup) keepArchive(t *task, g *guest, held *saved, file string, size i
 	if !b.params.has("remove") || b.params.boolean("remove") {
 		b.prune(t, g)
 	}
-	t.logf("INFO: Finished Backup of VM %d (00:00:01)", g.vmid)
-	t.logf("INFO: Backup finished at %s", t.lab.clock.Now().UTC().Format(time.DateTime))
 	return nil
 }
 
@@ -238,16 +244,6 @@ func (l *Lab) notesOf(g *guest, template string) string {
 	}
 	return strings.NewReplacer(`\n`, "\n", `\\`, `\`, "{{guestname}}", name, "{{node}}", g.node, "{{vmid}}", fmt.Sprint(g.vmid),
 		"{{cluster}}", orDefault(l.clusterName, "standalone node")).Replace(template)
-}
-
-// path is where a file of the backup's storage lies.
-func (b *backup) path(file string) (path string) {
-	b.c.lab.locked(func() {
-		if s, err := b.c.lab.storage(b.c.node, b.storage); err == nil {
-			path = s.path + "/dump/" + file
-		}
-	})
-	return path
 }
 
 func (b *backup) extension(kind string) string {

@@ -44,7 +44,11 @@ func (cr *creation) unpack(t *task) error {
 	if err := t.step(func() error { return cr.c.checkBridges(merged) }); err != nil {
 		return err
 	}
-	t.logf("restore vma archive: vma extract -v -r /var/tmp/vzdumptmp.fifo %s /var/tmp/vzdumptmp", cr.archive.path())
+	if cr.archive.storage.kind == kindPBS {
+		t.logf("restore proxmox backup image: /usr/bin/pbs-restore %s", cr.archive.file)
+	} else {
+		t.logf("restore vma archive: vma extract -v -r /var/tmp/vzdumptmp.fifo %s /var/tmp/vzdumptmp", cr.archive.path())
+	}
 	made := map[string]*volume{}
 	err := t.step(func() error {
 		cr.c.lab.guests[cr.vmid].conf = guestConfig{"memory": "128"}
@@ -115,9 +119,15 @@ func (cr *creation) allocate(t *task, held *saved, made map[string]*volume) erro
 func (cr *creation) writeRestored(held *saved, made map[string]*volume) error {
 	conf := guestConfig{}
 	left := ""
+	var unreferenced []string
 	for _, key := range sortedKeys(held.conf) {
 		value := held.conf[key]
 		switch {
+		case isDriveSlot(key) && strings.ContainsAny(value, " \t"):
+			// PVE does not recognize the line as a drive's: it keeps the original's volume.
+			if made[key] != nil {
+				unreferenced = append(unreferenced, made[key].volid)
+			}
 		case made[key] != nil:
 			d := parseDrive(value)
 			d["file"] = made[key].volid
@@ -137,6 +147,11 @@ func (cr *creation) writeRestored(held *saved, made map[string]*volume) error {
 			value = newUUID()
 		}
 		conf.set(key, value)
+	}
+	for _, volid := range unreferenced {
+		if _, err := conf.addUnused(volid); err != nil {
+			return err
+		}
 	}
 	conf.set("description", strings.TrimPrefix(conf["description"]+left, "\n"))
 	for key, value := range cr.set {

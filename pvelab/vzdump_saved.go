@@ -25,6 +25,14 @@ func (l *Lab) save(g *guest) *saved {
 	return held
 }
 
+// size is the sum of the volumes, in bytes.
+func (s *saved) size() (size int64) {
+	for _, v := range s.volumes {
+		size += v.size
+	}
+	return size
+}
+
 // inBackup reports whether backups include a volume, and why. A VM's disks are unless told
 // otherwise, a container's mount points are not.
 func inBackup(kind, key, value string) (included bool, why string) {
@@ -50,8 +58,6 @@ func inBackup(kind, key, value string) (included bool, why string) {
 
 func (b *backup) logVolumes(t *task, g *guest, held *saved) {
 	if g.kind == kindQemu {
-		t.logf("INFO: backup mode: %s", map[bool]string{true: b.mode, false: "stop"}[g.run != nil])
-		t.logf("INFO: ionice priority: 7")
 		if name := g.conf["name"]; name != "" {
 			t.logf("INFO: VM Name: %s", name)
 		}
@@ -67,8 +73,6 @@ func (b *backup) logVolumes(t *task, g *guest, held *saved) {
 		}
 		return
 	}
-	t.logf("INFO: backup mode: %s", map[bool]string{true: b.mode, false: "stop"}[g.run != nil])
-	t.logf("INFO: ionice priority: 7")
 	t.logf("INFO: CT Name: %s", g.ctName())
 	for _, key := range g.conf.mounts() {
 		m := parseMount(g.conf[key])
@@ -143,6 +147,11 @@ func encodeText(line string) string {
 
 // subtype is the kind of guest that a backup's name tells of.
 func (v *volume) subtype() string {
+	for kind, typ := range pbsTypes {
+		if v.format == "pbs-"+typ {
+			return kind
+		}
+	}
 	m := strings.SplitN(v.file, "-", 3)
 	if len(m) < 3 || m[0] != "vzdump" {
 		return ""

@@ -1,0 +1,287 @@
+package pvelab
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+)
+
+// BackupPhase is a point in the backup of one guest at which [TaskFault.Hold] can stop vzdump.
+type BackupPhase string
+
+// The phases, in their order. Every backup has BackupLocked, BackupCopying and BackupUnlocked.
+const (
+	// BackupLocked: the guest has the lock "backup", and still its own power state.
+	BackupLocked BackupPhase = "locked"
+	// BackupStopped: the stop mode has shut down a guest that ran.
+	BackupStopped BackupPhase = "stopped"
+	// BackupPrelaunch: QEMU was started for a VM that is off. It is listed as running, with
+	// the qmpstatus "prelaunch".
+	BackupPrelaunch BackupPhase = "prelaunch"
+	// BackupCopying: the data are read. A stopped VM is still in prelaunch, a VM in stop mode
+	// runs again, a container in stop mode is off, and one in snapshot mode has the snapshot
+	// "vzdump". A Proxmox Backup Server lists the unfinished backup.
+	BackupCopying BackupPhase = "copying"
+	// BackupUnlocked: the lock is gone, and a container in stop mode is not yet restarted.
+	BackupUnlocked BackupPhase = "unlocked"
+)
+
+var backupPhases = []BackupPhase{BackupLocked, BackupStopped, BackupPrelaunch, BackupCopying, BackupUnlocked}
+
+const (
+	modeSnapshot = "snapshot"
+	modeSuspend  = "suspend"
+	modeStop     = "stop"
+	// backupSnapshot is the snapshot that a container is read from.
+	backupSnapshot = "vzdump"
+)
+
+// guestBackup is the backup of one guest. Its steps run without the lab's lock.
+type guestBackup struct {
+	*backup
+
+	t *task
+	g *guest
+	// mode is the one in effect: a guest that is off is always backed up in stop mode.
+	mode string
+	ran  bool
+	// restart, resume and snapshotted tell what is to be undone after the unlock.
+	restart, resume, snapshotted bool
+}
+
+// guest backs up one guest. Like PVE it unlocks the guest before it restarts it, also after an
+// error.
+func (b *backup) guest(t *task, vmid int) error {
+	gb := &guestBackup{backup: b, t: t}
+	if err := t.step(func() error { return gb.lock(vmid) }); err != nil {
+		return err
+	}
+	err := gb.enterMode()
+	if err == nil {
+		err = gb.archive()
+	}
+	if t.isLost() {
+		t.lab.locked(gb.unlock)
+		return errTaskLost
+	}
+	if err = errors.Join(err, gb.leaveMode()); err != nil {
+		return err
+	}
+	t.logf("INFO: Finished Backup of VM %d (00:00:01)", vmid)
+	t.logf("INFO: Backup finished at %s", t.lab.clock.Now().UTC().Format(time.DateTime))
+	return nil
+}
+
+// lock takes the guest and chooses the mode.
+func (b *guestBackup) lock(vmid int) error {
+	l := b.t.lab
+	if b.g = l.guests[vmid]; b.g == nil || b.g.node != b.c.node {
+		return fail("unable to find VM '%d'", vmid)
+	}
+	if r := l.haResource(b.g); b.backup.mode == modeStop && r != nil && r.requested() == haStarted {
+		return fail("Cannot execute a backup with stop mode on a HA managed and enabled Service. Use snapshot mode or disable the Service.")
+	}
+	if err := b.overLimit(b.g); err != nil {
+		return err
+	}
+	b.t.logf("INFO: Starting Backup of VM %d (%s)", vmid, b.g.kind)
+	b.t.logf("INFO: Backup started at %s", l.clock.Now().UTC().Format(time.DateTime))
+	b.t.logf("INFO: status = %s", b.g.status())
+	if err := b.g.checkLock(); err != nil {
+		return err
+	}
+	b.g.conf["lock"] = "backup"
+	b.ran, b.mode = b.g.run != nil, b.backup.mode
+	switch {
+	case !b.ran:
+		b.mode = modeStop
+	case b.mode == modeSnapshot && b.g.kind == kindLXC && !b.canSnapshot():
+		b.t.logf("INFO: mode failure - some volumes do not support snapshots")
+		b.t.logf("INFO: trying 'suspend' mode instead")
+		b.mode = modeSuspend
+	}
+	b.t.logf("INFO: backup mode: %s", b.mode)
+	b.t.logf("INFO: ionice priority: 7")
+	b.logVolumes(b.t, b.g, l.save(b.g))
+	return nil
+}
+
+// canSnapshot asks only about the volumes that the backup includes.
+func (b *guestBackup) canSnapshot() bool {
+	conf := maps.Clone(b.g.conf)
+	maps.DeleteFunc(conf, func(key, value string) bool {
+		included, _ := inBackup(kindLXC, key, value)
+		return !included
+	})
+	return b.t.lab.ctHasFeature(conf, "snapshot", "")
+}
+
+func (b *guestBackup) unlock() {
+	if b.g.conf["lock"] == "backup" {
+		delete(b.g.conf, "lock")
+	}
+}
+
+// enterMode brings the guest into the state in which it is read.
+func (b *guestBackup) enterMode() error {
+	if err := b.reach(BackupLocked); err != nil || !b.ran {
+		return err
+	}
+	switch {
+	case b.mode == modeStop:
+		return b.shutDown()
+	case b.mode == modeSuspend:
+		b.t.lab.locked(b.suspend)
+	case b.g.kind == kindLXC:
+		b.t.lab.locked(b.snapshot)
+	}
+	return nil
+}
+
+func (b *guestBackup) shutDown() error {
+	b.t.logf("INFO: stopping virtual guest")
+	if err := b.t.pause(ctShutdown); err != nil {
+		return err
+	}
+	if b.g.kind == kindQemu {
+		b.t.ended(b.g)
+	} else {
+		b.t.lab.locked(func() { b.g.run = nil })
+	}
+	b.restart = true
+	return b.reach(BackupStopped)
+}
+
+// suspend pauses a VM until its backup job has begun. A container is frozen only for the last
+// copy of its files, which the API does not show.
+func (b *guestBackup) suspend() {
+	b.t.logf("INFO: suspending guest")
+	if b.g.kind == kindLXC {
+		b.t.logf("INFO: resuming guest")
+		b.t.logf("INFO: guest is online again after <1 seconds")
+		return
+	}
+	if b.g.run != nil && !b.g.run.paused {
+		b.g.run.paused, b.resume = true, true
+	}
+}
+
+func (b *guestBackup) snapshot() {
+	if b.g.snapshots[backupSnapshot] != nil {
+		b.t.logf("INFO: found old vzdump snapshot (force removal)")
+		b.dropSnapshot()
+	}
+	b.t.logf("INFO: create storage snapshot 'vzdump'")
+	snap := b.g.conf.forSnapshot()
+	snap["snaptime"], snap["description"] = strconv.FormatInt(b.t.lab.clock.Now().Unix(), 10), "vzdump backup snapshot"
+	b.g.snapshots[backupSnapshot], b.g.conf["parent"], b.snapshotted = snap, backupSnapshot, true
+}
+
+// dropSnapshot removes the snapshot, and leaves the guest's lock as it is.
+func (b *guestBackup) dropSnapshot() {
+	lock := b.g.conf["lock"]
+	if err := b.g.removeSnapshot(backupSnapshot); err != nil {
+		b.t.logf("snapshot 'vzdump' was not (fully) removed - %s", err)
+	}
+	if lock != "" {
+		b.g.conf["lock"] = lock
+	}
+}
+
+// beginJob has QEMU read a VM's disks, for which one that is off is started without its
+// processors. A VM that ran goes on as soon as the job has begun.
+func (b *guestBackup) beginJob() error {
+	l, launched := b.t.lab, false
+	l.locked(func() {
+		if launched = b.g.run == nil; launched {
+			b.t.logf("INFO: starting kvm to execute backup task")
+			l.lastPID += 16
+			b.g.run = &running{
+				pid: l.lastPID, started: l.clock.Now(), paused: true, agent: b.g.agentEnabled(), files: map[string][]byte{}, execs: map[int]execResult{},
+			}
+		}
+	})
+	if launched {
+		if err := b.reach(BackupPrelaunch); err != nil {
+			return err
+		}
+	}
+	b.t.logf("INFO: started backup task '%s'", newUUID())
+	l.locked(b.resumeVM)
+	return nil
+}
+
+func (b *guestBackup) resumeVM() {
+	if b.g.run == nil || !b.g.run.paused || !b.restart && !b.resume {
+		return
+	}
+	b.t.logf("INFO: resuming VM again after 1 seconds")
+	if b.g.inPrelaunch() {
+		b.t.lab.bootSystem(b.g)
+	}
+	b.g.run.paused, b.resume = false, false
+}
+
+// inPrelaunch reports whether QEMU runs and has never run the guest.
+func (g *guest) inPrelaunch() bool { return g.run != nil && g.run.paused && g.run.booted.IsZero() }
+
+// leaveMode unlocks the guest, and only then gives it back the power that it had.
+func (b *guestBackup) leaveMode() error {
+	l := b.t.lab
+	l.locked(func() {
+		if b.resumeVM(); b.g.inPrelaunch() {
+			b.t.logf("INFO: stopping kvm after backup task")
+			b.g.run = nil
+		}
+		if b.unlock(); b.snapshotted {
+			b.t.logf("INFO: cleanup temporary 'vzdump' snapshot")
+			b.dropSnapshot()
+		}
+	})
+	err := b.reach(BackupUnlocked)
+	if !b.restart || b.t.isLost() {
+		return err
+	}
+	l.locked(func() {
+		if failed := b.startAgain(); failed != nil {
+			b.t.logf("%s", failed)
+		}
+	})
+	return err
+}
+
+// startAgain starts what the stop mode has shut down, if it is off: whoever has stopped it.
+func (b *guestBackup) startAgain() error {
+	l, node, vmid := b.t.lab, b.c.node, b.g.vmid
+	if b.g.run != nil {
+		return nil
+	}
+	b.t.logf("INFO: restarting vm")
+	prepare, launch := l.prepareCTStart, l.launchCT
+	if b.g.kind == kindQemu {
+		prepare, launch = func(node string, vmid int) error { return l.prepareStart(node, vmid, b.t) }, l.launch
+	}
+	if err := prepare(node, vmid); err != nil {
+		return err
+	}
+	b.t.logf("INFO: guest is online again after 1 seconds")
+	return launch(node, vmid)
+}
+
+// reach waits where a fault holds the backup in this phase.
+func (b *guestBackup) reach(phase BackupPhase) error {
+	f := b.t.plan.fault
+	if f == nil || !f.Hold || f.Phase != phase || f.Guest != 0 && f.Guest != b.g.vmid {
+		return nil
+	}
+	return f.stand(b.t.ctx)
+}
+
+func (p BackupPhase) check() error {
+	if p != "" && !slices.Contains(backupPhases, p) {
+		return fail("task fault: unknown phase %q: a backup has %v", p, backupPhases)
+	}
+	return nil
+}
