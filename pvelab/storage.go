@@ -136,6 +136,8 @@ func (s *storage) activate() error {
 	switch {
 	case !s.lab.storageAway(s.id):
 		return nil
+	case s.kind == kindPBS:
+		return s.pbsUnreachable()
 	case s.shared:
 		return fail("storage '%s' is not online", s.id)
 	default:

@@ -80,6 +80,9 @@ func (l *Lab) parseVolume(volid string) (volumeName, error) {
 
 func (s *storage) parse(name string) (volumeName, error) {
 	v := volumeName{storageID: s.id, name: name}
+	if s.kind == kindPBS {
+		return v, v.parsePBS()
+	}
 	if s.path == "" {
 		return v, v.parseBlock(s.kind)
 	}
@@ -147,6 +150,8 @@ var directories = map[string]string{
 // pathOf is where a volume lies on a node.
 func (s *storage) pathOf(v volumeName) string {
 	switch {
+	case s.kind == kindPBS:
+		return s.pbsPath(v)
 	case s.path == "":
 		return s.blockPath(v)
 	case v.content == "images":
