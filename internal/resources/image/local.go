@@ -3,10 +3,12 @@ package image
 import (
 	"context"
 	"crypto/sha256"
+	"encoding/binary"
 	"encoding/hex"
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"time"
 
 	"terraform-provider-proxmox/internal/framework"
@@ -49,6 +51,34 @@ func readLocal(path string, known localFile) (localFile, error) {
 	digest := sha256.New()
 	size, err := io.Copy(digest, file)
 	return localFile{Size: size, Modified: info.ModTime(), SHA256: hex.EncodeToString(digest.Sum(nil))}, err
+}
+
+// diskSize is the virtual size in bytes of a local disk image that is uploaded under a name;
+// 0 where it cannot be told.
+func diskSize(path, name string) int64 {
+	if checkFile(path) != nil {
+		return 0
+	}
+	file, err := os.Open(path) //nolint:gosec // The user's own.
+	if err != nil {
+		return 0
+	}
+	defer func() { _ = file.Close() }()
+	switch filepath.Ext(name) {
+	case ".raw":
+		size, _ := file.Seek(0, io.SeekEnd)
+		return size
+	case ".qcow2":
+		var header struct {
+			Magic [4]byte
+			_     [20]byte
+			Size  int64
+		}
+		if binary.Read(file, binary.BigEndian, &header) == nil && string(header.Magic[:]) == "QFI\xfb" {
+			return max(header.Size, 0)
+		}
+	}
+	return 0
 }
 
 // upload reads a local file from its beginning, and says in the CLI's log how far it is.

@@ -57,6 +57,23 @@ func (m model) file() proxmox.File {
 	}
 }
 
+// plannedVolumeID is the volume id of a file that is to be created, known as soon as its parts are.
+func (m model) plannedVolumeID() types.String {
+	if m.Storage.IsUnknown() || m.Content.IsUnknown() || m.FileName.IsUnknown() {
+		return types.StringUnknown()
+	}
+	return types.StringValue(m.file().VolID())
+}
+
+// plannedDigest is the SHA-256 of a file that is to be created, where checksum has it. That
+// of a local file stays unknown: another resource of the run may rewrite the file.
+func (m model) plannedDigest() types.String {
+	if digest := m.digest(localFile{}); digest.ValueString() != "" {
+		return digest
+	}
+	return types.StringUnknown()
+}
+
 // written is the file as it was written.
 func (m model) written() proxmox.Volume {
 	at, err := time.Parse(time.RFC3339, m.CreatedAt.ValueString())

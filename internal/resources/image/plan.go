@@ -3,7 +3,9 @@ package image
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"regexp"
 	"slices"
 	"strings"
@@ -52,6 +54,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	d.planFile()
 	if d.creates && !resp.Diagnostics.HasError() && r.Ready() && r.Data.RequireQuorum(ctx, d.diags) {
 		r.check(ctx, &d)
+		d.announce(ctx, r.Data.Client)
 	}
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, &d.plan)...)
 	resp.RequiresReplace = append(resp.RequiresReplace, d.replaces...)
@@ -143,7 +146,7 @@ func (d *draft) planFile() {
 		d.compare()
 	}
 	if d.creates || len(d.replaces) > 0 {
-		d.plan.VolumeID, d.plan.SHA256 = types.StringUnknown(), types.StringUnknown()
+		d.plan.VolumeID, d.plan.SHA256 = d.plan.plannedVolumeID(), d.plan.plannedDigest()
 		d.plan.SizeBytes, d.plan.CreatedAt = types.Int64Unknown(), types.StringUnknown()
 		return
 	}
@@ -153,14 +156,27 @@ func (d *draft) planFile() {
 	}
 }
 
-// checkLocal refuses a local file that is not there.
+// checkLocal refuses a local file that cannot be uploaded. One that is missing may be written
+// by another resource of the same run.
 func (d *draft) checkLocal() {
 	if d.config.SourceFile.IsNull() || d.config.SourceFile.IsUnknown() {
 		return
 	}
-	if err := checkFile(d.config.SourceFile.ValueString()); err != nil {
+	switch err := checkFile(d.config.SourceFile.ValueString()); {
+	case errors.Is(err, fs.ErrNotExist):
+		d.warnMissing()
+	case err != nil:
 		d.diags.AddAttributeError(path.Root("source_file"), "The file cannot be read", err.Error())
 	}
+}
+
+func (d *draft) warnMissing() {
+	detail := d.config.SourceFile.ValueString() + " has to exist by the time of the upload, or the apply fails there. " +
+		"If another resource writes it, name that resource in depends_on; otherwise correct the path before you apply."
+	if !d.creates {
+		detail += " Without create_before_destroy, the old image and the guests that this plan replaces are destroyed before the upload."
+	}
+	d.diags.AddAttributeWarning(path.Root("source_file"), "The source file does not exist yet", detail)
 }
 
 // compare finds out whether what is configured is another file than the one that is there.
@@ -212,6 +228,11 @@ func (d *draft) compareLocal() {
 		return
 	}
 	found, err := readLocal(d.config.SourceFile.ValueString(), d.local)
+	if errors.Is(err, fs.ErrNotExist) && (len(d.replaces) > 0 || d.renamesSource()) {
+		d.replace("source_file")
+		d.warnMissing()
+		return
+	}
 	if err != nil {
 		d.diags.AddAttributeWarning(path.Root("source_file"), "The file cannot be compared with its source", err.Error()+". It is taken for unchanged.")
 		return
@@ -220,6 +241,12 @@ func (d *draft) compareLocal() {
 	if held != "" && held != found.SHA256 || d.state.isSeen() && found.Size != d.state.SizeBytes.ValueInt64() {
 		d.replace("sha256")
 	}
+}
+
+// renamesSource reports whether source_file names another file than before. Its directory
+// alone may differ from one machine to the next.
+func (d *draft) renamesSource() bool {
+	return !d.state.SourceFile.IsNull() && !d.state.sourceName().Equal(d.config.sourceName())
 }
 
 // verifies reports whether an update has PVE compare the file with its source: where that
@@ -266,6 +293,25 @@ func (r *Resource) check(ctx context.Context, d *draft) {
 	if there && d.held != file.VolID() {
 		addExists(d.diags, &proxmox.FileExistsError{File: file, Found: found})
 	}
+}
+
+// announce lets the guests that are planned after the image refer to its volume. Where the
+// node, or whether nodes share the storage, is not known yet, the apply checks it.
+func (d *draft) announce(ctx context.Context, client *proxmox.Client) {
+	if d.plan.VolumeID.IsUnknown() {
+		return
+	}
+	file := d.plan.file()
+	planned := proxmox.PlannedFile{VolID: file.VolID(), Replaces: d.held == file.VolID()}
+	if file.Node != "" && !client.View.Expects("storage", file.Storage, file.Node) {
+		if shared, err := client.View.IsShared(ctx, file.Node, file.Storage); err == nil && !shared {
+			planned.Node = file.Node
+		}
+	}
+	if file.Content == "import" {
+		planned.DiskSize = diskSize(d.plan.SourceFile.ValueString(), file.Name)
+	}
+	client.View.PlanFile(planned)
 }
 
 // checkVersion refuses what Proxmox VE 8 does not know.

@@ -43,6 +43,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	defer cancel()
 
 	file := plan.file()
+	defer client.View.UnplanFile(file.Node, file.VolID())
 	var local localFile
 	if !plan.SourceFile.IsNull() {
 		var err error

@@ -72,14 +72,14 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			},
 			"source_file": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{stringvalidator.ConflictsWith(sources[2])},
-				MarkdownDescription: "A file of the machine that runs Terraform, which is uploaded. Other contents are another file.",
+				MarkdownDescription: "A file of the machine that runs Terraform, which is uploaded. A change of its contents forces replacement. It may be written by another resource of the same apply (`depends_on`).",
 			},
 			"appliance": schema.StringAttribute{
 				Optional:            true,
 				Validators:          []validator.String{stringvalidator.LengthAtMost(255)},
 				MarkdownDescription: "A container template of Proxmox VE's own list, such as `debian-13-standard_13.1-2_amd64.tar.zst`. `pveam available` shows it on a node, `pveam update` renews it.",
 			},
-			"volume_id":  computed.String("The file's volume id, such as `local:iso/debian.iso`: what a VM's `cdrom` and a container's `template` take."),
+			"volume_id":  computed.String("The file's volume id, such as `local:iso/debian.iso`: what a VM's `cdrom` and `import_from` and a container's `template` take. It is known in the plan when `storage`, `content` and the file name are."),
 			"size_bytes": computed.Int64("The file's size in bytes."),
 			"sha256":     computed.String("The file's SHA-256, where it is known: of one that was uploaded, or whose `checksum` it is."),
 			"created_at": computed.String("When the file was written, such as `2026-12-21T10:30:00Z`."),
