@@ -29,7 +29,7 @@ const (
 // arrows lists, for each layer, the layers that its code may import. A layer
 // is a folder of internal/; "main" is the plugin's own package and "cmd" the
 // programs beside it. What may import the client may import codec and apierrors, but not
-// wire: its calls know no ownership.
+// wire: its calls know no ownership. All but the lab may import textfile.
 var arrows = map[string][]string{
 	"main":        {"provider", "statefile"},
 	"cmd":         {"pvelab"},
@@ -50,6 +50,7 @@ var arrows = map[string][]string{
 	"seed":        {},
 	"statefile":   {},
 	"releases":    {},
+	"textfile":    {},
 	"pvelab":      {},
 	"acctest":     {"provider", "framework", "privileges", "proxmox", "pvelab"},
 	"bench":       {"acctest", "pvelab", "lifecycle", "proxmox"},
@@ -58,7 +59,7 @@ var arrows = map[string][]string{
 }
 
 // withoutTerraform are the layers that know no Terraform.
-var withoutTerraform = []string{"lifecycle", "fencing", "privileges", "proxmox", "wire", "apierrors", "codec", "seed", "pvelab", "cmd"}
+var withoutTerraform = []string{"lifecycle", "fencing", "privileges", "proxmox", "wire", "apierrors", "codec", "seed", "textfile", "pvelab", "cmd"}
 
 // strictInTests are the layers whose tests obey the arrows too. A lab whose
 // tests know the client could share its misunderstandings.
@@ -98,6 +99,9 @@ func checkImport(t *testing.T, file, layer, imported string, allowed []string) {
 	}
 	target := layerOf(inside)
 	if (target == "codec" || target == "apierrors") && (layer == "proxmox" || layer == "pvetest" || slices.Contains(allowed, "proxmox")) {
+		return
+	}
+	if target == "textfile" && !slices.Contains(strictInTests, layer) {
 		return
 	}
 	if target != layer && !slices.Contains(allowed, target) {

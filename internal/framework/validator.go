@@ -2,8 +2,6 @@ package framework
 
 import (
 	"context"
-	"encoding/base64"
-	"encoding/binary"
 	"fmt"
 	"net"
 	"net/netip"
@@ -16,6 +14,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/textfile"
 )
 
 // MinVMID and MaxVMID bound the ids that PVE gives to guests (its format
@@ -117,50 +116,6 @@ func IP() validator.String {
 	})
 }
 
-// SSHKeys accepts public SSH keys, one a line as in an authorized_keys file.
-func SSHKeys() validator.String {
-	return matching(`public SSH keys, one a line, such as "ssh-ed25519 AAAA… me@example"`, func(s string) bool {
-		for line := range strings.Lines(s) {
-			line = strings.TrimSpace(line)
-			if line != "" && !strings.HasPrefix(line, "#") && !isPublicKey(strings.Fields(line)) {
-				return false
-			}
-		}
-		return true
-	})
-}
-
-// isPublicKey looks for the name of a key's type and, right after it, the key in
-// base64. Options may stand before them.
-func isPublicKey(words []string) bool {
-	for i := range len(words) - 1 {
-		blob, err := base64.StdEncoding.DecodeString(words[i+1])
-		if err == nil && isKeyOf(words[i], blob) {
-			return true
-		}
-	}
-	return false
-}
-
-// isKeyOf reports whether a key consists of the name of its type and of further
-// texts, each with its length before it. Certificates hold other things besides.
-func isKeyOf(kind string, blob []byte) bool {
-	for part := 0; len(blob) > 0; part++ {
-		if len(blob) < 4 || int(binary.BigEndian.Uint32(blob)) > len(blob)-4 {
-			return false
-		}
-		size := 4 + int(binary.BigEndian.Uint32(blob))
-		if part == 0 && (string(blob[4:size]) != kind || size == len(blob)) {
-			return false
-		}
-		if strings.Contains(kind, "-cert-") {
-			return true
-		}
-		blob = blob[size:]
-	}
-	return kind != ""
-}
-
 // Duration accepts a duration in Go's notation that is not negative.
 func Duration() validator.String {
 	return matching(`a duration, such as "90s" or "5m"`, func(s string) bool {
@@ -212,6 +167,10 @@ func (v textValidator) ValidateString(_ context.Context, req validator.StringReq
 	}
 	value := req.ConfigValue.ValueString()
 	if v.accepts(value) {
+		return
+	}
+	if textfile.HasPrivateKey(value) {
+		AddPrivateKeyError(&resp.Diagnostics, req.Path, "It must be "+v.want+".")
 		return
 	}
 	detail := fmt.Sprintf("%s must be %s; %q is not.", req.Path, v.want, value)

@@ -12,12 +12,12 @@ import (
 	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/textfile"
 )
 
 // options turns the settings into the client's options. What is wrong in
 // itself is reported here; what the client does not accept, by addErrors.
 func (s *settings) options(diags *diag.Diagnostics) proxmox.Options {
-	s.refuseEmpty(diags)
 	options := proxmox.Options{
 		Connection: proxmox.Connection{
 			Endpoint:          s.endpoint.value,
@@ -40,18 +40,40 @@ func (s *settings) options(diags *diag.Diagnostics) proxmox.Options {
 		FenceScope:    s.fenceScope(),
 		Limits:        s.readLimits(diags),
 	}
+	s.checkEmpty(options.Insecure, diags)
 	s.splitToken(&options, diags)
 	return options
 }
 
-// refuseEmpty refuses trust and credentials that are given and say nothing, as a
-// variable does that was never filled.
-func (s *settings) refuseEmpty(diags *diag.Diagnostics) {
-	for _, given := range s.trustAndCredentials() {
-		if given.empty {
-			given.fail(diags, "is given and empty; fill it, or leave it out")
+// checkEmpty reports trust and credentials that are set and empty, as CI leaves the variable
+// of an undefined secret. That is an error only where insecure would take the place of the
+// missing trust, or where no complete credential is left.
+func (s *settings) checkEmpty(insecure bool, diags *diag.Diagnostics) {
+	var ignored []string
+	check := func(group []*setting, refused bool, remedy string) {
+		for _, each := range group {
+			switch {
+			case each.empty == "":
+			case refused && !each.given():
+				each.fromEnv = each.empty == each.env
+				each.fail(diags, "is given and empty; "+remedy)
+			default:
+				ignored = append(ignored, each.empty)
+			}
 		}
 	}
+	check(s.trust(), insecure, "insecure would take its place and accept any certificate. Fill it and remove insecure, or leave it out")
+	check(s.credentials(), !s.hasCredential(), "fill it, or leave it out")
+	if len(ignored) > 0 {
+		diags.AddWarning("Empty provider settings are deprecated",
+			"Set and empty, and therefore ignored: "+strings.Join(ignored, ", ")+". Unset the variable, or use null for the attribute.")
+	}
+}
+
+// hasCredential reports whether a token or a user is given with all its parts.
+func (s *settings) hasCredential() bool {
+	return s.token.given() || s.tokenID.given() && (s.tokenSecret.given() || s.tokenSecretFile.given()) ||
+		s.username.given() && (s.password.given() || s.passwordFile.given())
 }
 
 // splitToken takes id and secret out of the one text that holds both.
@@ -65,7 +87,7 @@ func (s *settings) splitToken(options *proxmox.Options, diags *diag.Diagnostics)
 			return
 		}
 	}
-	id, secret, err := codec.SplitToken(s.token.value)
+	id, secret, err := codec.SplitToken(textfile.Token(s.token.value))
 	if err != nil {
 		s.token.fail(diags, err.Error())
 		return

@@ -114,15 +114,9 @@ func TestConfigure(t *testing.T) {
 			env:    map[string]string{"PROXMOX_CA_PEM": " \n", "PROXMOX_INSECURE": "true"},
 			errors: []complaint{{"ca_pem", []string{"PROXMOX_CA_PEM: is given and empty"}}},
 		},
-		"an empty secret is not made up for": {
+		"an empty secret and no other": {
 			block:  protocol.Object{"endpoint": "https://pve1.example.com", "token_id": tokenID, "token_secret": ""},
-			env:    map[string]string{"PROXMOX_TOKEN_SECRET": secret},
 			errors: []complaint{{"token_secret", []string{"given and empty"}}},
-		},
-		"an empty token of the environment gives no way to its user": {
-			block:  protocol.Object{"endpoint": "https://pve1.example.com"},
-			env:    map[string]string{"PROXMOX_TOKEN": "", "PROXMOX_USERNAME": "ops@pve", "PROXMOX_PASSWORD": secret},
-			errors: []complaint{{"token", []string{"given and empty"}}},
 		},
 		"what is empty and not asked for": {
 			block: good,

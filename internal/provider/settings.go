@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/textfile"
 )
 
 // setting is one value of the provider's configuration as text, with where it
@@ -15,9 +17,8 @@ type setting struct {
 	env     string
 	value   string
 	fromEnv bool
-	// decisive settings are trust and credentials: one that is given and says nothing
-	// is wrong, and nothing stands in for it. empty tells that it is so.
-	decisive, empty bool
+	// empty names the attribute or the variable that is set and empty; "" for neither.
+	empty string
 	// verbatim is set for a password, which may begin or end with a blank.
 	verbatim bool
 	// wrong is set once an error about it was reported: what follows from it
@@ -93,8 +94,8 @@ func newSettings(config model, env lookup) *settings {
 		remove:            nested(timeouts, "delete", "PROXMOX_TIMEOUT_DELETE", config.Timeouts.Delete),
 	}
 	s.password.verbatim = true
-	for _, each := range s.trustAndCredentials() {
-		each.decisive = true
+	for _, each := range append(s.trust(), s.credentials()...) {
+		each.clean()
 	}
 	s.readEndpoints(env)
 	s.readTrust(env)
@@ -108,11 +109,10 @@ func newSettings(config model, env lookup) *settings {
 	return s
 }
 
-func (s *settings) trustAndCredentials() []*setting {
-	return []*setting{
-		s.caFile, s.caPEM, s.fingerprint,
-		s.token, s.tokenID, s.tokenSecret, s.tokenSecretFile, s.username, s.password, s.passwordFile,
-	}
+func (s *settings) trust() []*setting { return []*setting{s.caFile, s.caPEM, s.fingerprint} }
+
+func (s *settings) credentials() []*setting {
+	return []*setting{s.token, s.tokenID, s.tokenSecret, s.tokenSecretFile, s.username, s.password, s.passwordFile}
 }
 
 func (s *settings) readEndpoints(env lookup) {
@@ -160,13 +160,21 @@ func fill(env lookup, group ...*setting) {
 	}
 	for _, s := range group {
 		value, set := env(s.env)
-		if !set || s.decisive && s.empty {
+		if !set {
 			continue
 		}
-		if !s.verbatim {
-			value = strings.TrimSpace(value)
+		s.value = value
+		s.clean()
+		if s.fromEnv = s.given(); !s.given() && s.empty == "" {
+			s.empty = s.env
 		}
-		s.value, s.fromEnv, s.empty = value, true, value == ""
+	}
+}
+
+// clean removes the byte order mark, whitespace and quotes around the value.
+func (s *setting) clean() {
+	if bare := textfile.Value(s.value); !s.verbatim || bare == "" {
+		s.value = bare
 	}
 }
 
@@ -181,7 +189,9 @@ func nested(parent path.Path, attribute, env string, value *string) *setting {
 func newSetting(at path.Path, env string, value *string) *setting {
 	s := &setting{at: at, env: env}
 	if value != nil {
-		s.value, s.empty = *value, strings.TrimSpace(*value) == ""
+		if s.value = *value; textfile.Value(*value) == "" {
+			s.empty = at.String()
+		}
 	}
 	return s
 }

@@ -13,6 +13,7 @@ import (
 
 	"terraform-provider-proxmox/internal/framework/settings"
 	"terraform-provider-proxmox/internal/seed"
+	"terraform-provider-proxmox/internal/textfile"
 )
 
 // Model is the values of [Form.Attributes].
@@ -135,7 +136,7 @@ func (m Model) userData() (string, error) {
 
 // login is who may sign in, as configured.
 func (m Model) login(c Context) seed.Login {
-	return seed.Login{User: m.User.ValueString(), Password: m.PasswordWO.ValueString(), Owner: c.Owner, Keys: settings.KeyList.Items(m.SSHKeys)}
+	return seed.Login{User: m.User.ValueString(), Password: textfile.Decode(m.PasswordWO.ValueString()), Owner: c.Owner, Keys: settings.KeyList.Items(m.SSHKeys)}
 }
 
 // loginID is what of the login makes another instance: with another user, other keys or

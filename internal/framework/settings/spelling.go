@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/textfile"
 )
 
 // Separated is a list that is written with one separator, and read with any of the accepted.
@@ -62,6 +63,12 @@ var KeyList = ListSpelling{
 	// PVE's format allows only unreserved characters and % here, so that a blank
 	// must not become "+".
 	Join: func(keys []string) string {
-		return strings.ReplaceAll(url.QueryEscape(strings.Join(keys, "\n")), "+", "%20")
+		var lines []string
+		for _, file := range keys {
+			for line := range strings.SplitSeq(textfile.Decode(file), "\n") {
+				lines = append(lines, textfile.Value(line))
+			}
+		}
+		return strings.ReplaceAll(url.QueryEscape(strings.Join(lines, "\n")), "+", "%20")
 	},
 }

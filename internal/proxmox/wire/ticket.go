@@ -14,6 +14,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/textfile"
 )
 
 // ticketLife is how long a ticket is used: PVE accepts it for two hours.
@@ -56,7 +57,7 @@ type Ticket struct {
 // newSignIn reports what is wrong with user and password in p.
 func newSignIn(c *Client, p *Problems) *signIn {
 	o := c.options
-	s := &signIn{c: c, user: o.Username, password: o.Password, file: o.PasswordFile, turn: make(chan struct{}, 1)}
+	s := &signIn{c: c, user: o.Username, password: textfile.Decode(o.Password), file: o.PasswordFile, turn: make(chan struct{}, 1)}
 	switch {
 	case !strings.Contains(o.Username, "@"):
 		p.Add("Username", "has no realm: a user is named user@realm, for instance terraform@pve or root@pam")
@@ -85,7 +86,7 @@ func (s *signIn) readFile() error {
 	if err != nil {
 		return fmt.Errorf("cannot read the password: %w", err)
 	}
-	password := strings.TrimRight(string(content), "\r\n")
+	password := textfile.Password(string(content))
 	if password == "" {
 		return fmt.Errorf("the password file %s is empty", s.file)
 	}
@@ -163,7 +164,17 @@ func (s *signIn) remember(err error) {
 // ask makes the call, of the very endpoint that the request in hand is for:
 // all nodes of a cluster accept the ticket.
 func (s *signIn) ask(ctx context.Context, host string, next http.RoundTripper) (Ticket, error) {
-	return s.c.newTicket(ctx, host, &explaining{next: next}, s.user, s.password)
+	return s.c.logIn(ctx, host, &explaining{next: next}, s.user, s.password)
+}
+
+// logIn tries a password as it is given, since quotes may be part of one, and then without
+// the quotes and the line ending around it.
+func (c *Client) logIn(ctx context.Context, host string, chain http.RoundTripper, user, password string) (Ticket, error) {
+	ticket, err := c.newTicket(ctx, host, chain, user, password)
+	if bare := textfile.Unquote(textfile.Password(password)); apierrors.IsUnauthorized(err) && bare != password && bare != "" {
+		return c.newTicket(ctx, host, chain, user, bare)
+	}
+	return ticket, err
 }
 
 // SignIn has PVE give a ticket to a user. Without a password it is the client's own user.
@@ -175,7 +186,7 @@ func (c *Client) SignIn(ctx context.Context, user, password string) (Ticket, err
 			return Ticket{}, err
 		}
 	}
-	return c.newTicket(ctx, c.host, c.http, user, password)
+	return c.logIn(ctx, c.host, c.http, user, textfile.Decode(password))
 }
 
 func (c *Client) newTicket(ctx context.Context, host string, chain http.RoundTripper, user, password string) (Ticket, error) {

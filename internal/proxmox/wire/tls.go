@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/textfile"
 )
 
 // sessionCacheSize is the number of TLS sessions kept for resumption: PVE closes
@@ -65,8 +66,12 @@ func (o *Connection) trustKinds() int {
 
 func pool(field string, pem []byte, p *Problems) *x509.CertPool {
 	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(pem) {
-		p.Add(field, "holds no certificate in PEM form")
+	certificates, err := textfile.Certificates(string(pem))
+	switch {
+	case err != nil:
+		p.Add(field, err.Error())
+	case !roots.AppendCertsFromPEM([]byte(certificates)):
+		p.Add(field, "holds a certificate that is cut off or damaged")
 	}
 	return roots
 }
@@ -99,10 +104,10 @@ func (e *fingerprintError) Error() string {
 	return "the certificate's SHA-256 fingerprint is " + formatFingerprint(e.got)
 }
 
-// parseFingerprints reads fingerprints with commas between them.
+// parseFingerprints reads fingerprints with commas or line breaks between them.
 func parseFingerprints(s string) ([][sha256.Size]byte, error) {
 	var sums [][sha256.Size]byte
-	for each := range strings.SplitSeq(s, ",") {
+	for each := range strings.SplitSeq(strings.NewReplacer(",\n", ",", "\n", ",").Replace(textfile.Value(s)), ",") {
 		sum, err := parseFingerprint(each)
 		if err != nil {
 			return nil, err
@@ -114,7 +119,10 @@ func parseFingerprints(s string) ([][sha256.Size]byte, error) {
 
 func parseFingerprint(s string) ([sha256.Size]byte, error) {
 	var sum [sha256.Size]byte
-	raw, err := hex.DecodeString(strings.ReplaceAll(strings.TrimSpace(s), ":", ""))
+	if strings.HasPrefix(strings.ToLower(textfile.Value(s)), "sha1") {
+		return sum, errors.New("is a SHA-1 fingerprint; `openssl x509 -noout -fingerprint -sha256` prints the SHA-256 one")
+	}
+	raw, err := hex.DecodeString(strings.NewReplacer(":", "", " ", "").Replace(textfile.Fingerprint(s)))
 	if err != nil || len(raw) != sha256.Size {
 		return sum, errors.New("must be a SHA-256 fingerprint: 32 bytes in hex, with or without colons; several have commas between them")
 	}

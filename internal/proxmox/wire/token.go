@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/textfile"
 )
 
 // credential is an API token.
@@ -22,11 +23,11 @@ type credential struct {
 
 // newCredential reports what is wrong with a token in p.
 func newCredential(o Connection, p *Problems) *credential {
-	id, err := codec.ParseTokenID(o.TokenID)
+	id, err := codec.ParseTokenID(textfile.Token(o.TokenID))
 	if err != nil {
 		p.Add("TokenID", err.Error())
 	}
-	c := &credential{id: id, file: o.TokenSecretFile, secret: strings.TrimSpace(o.TokenSecret)}
+	c := &credential{id: id, file: o.TokenSecretFile, secret: textfile.Value(o.TokenSecret)}
 	switch {
 	case o.TokenSecret != "" && o.TokenSecretFile != "":
 		p.Add("TokenSecretFile", "give the secret or the file that holds it, not both")
@@ -45,8 +46,11 @@ func newCredential(o Connection, p *Problems) *credential {
 
 // checkSecret refuses what cannot stand in a header, or is no secret alone.
 func checkSecret(secret string) error {
-	if strings.ContainsFunc(secret, func(r rune) bool { return strings.ContainsRune("!=@ ", r) || r < ' ' || r > '~' }) {
+	switch {
+	case strings.ContainsAny(secret, "!=@ \r\n"):
 		return errors.New("is not a secret alone: it holds the token's id too, or several lines")
+	case strings.ContainsFunc(secret, func(r rune) bool { return r < ' ' || r > '~' }):
+		return errors.New("contains a character that is not printable ASCII, such as a typographic dash; copy the secret again as plain text")
 	}
 	return nil
 }
@@ -84,7 +88,7 @@ func readSecret(file string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("cannot read the token's secret: %w", err)
 	}
-	secret := strings.TrimSpace(string(content))
+	secret := textfile.Value(string(content))
 	if secret == "" {
 		return "", fmt.Errorf("the token's secret file %s is empty", file)
 	}

@@ -1,0 +1,90 @@
+// Package textfile reads secrets, certificates and keys in the forms in which people save
+// and paste them: with a byte order mark, in UTF-16, in quotes, or with the prefix that a
+// tool printed. Its errors never repeat their input.
+package textfile
+
+import (
+	"encoding/binary"
+	"regexp"
+	"strings"
+	"unicode/utf16"
+)
+
+// BOM is the byte order mark in UTF-8.
+const BOM = "\ufeff"
+
+// Decode returns content as UTF-8 without byte order marks, including those that
+// concatenated files leave at the start of a line.
+func Decode(content string) string {
+	if order := utf16Order(content); order != nil {
+		// A shell that appends a line feed leaves half a code unit.
+		raw, units := []byte(content), make([]uint16, len(content)/2)
+		for i := range units {
+			units[i] = order.Uint16(raw[2*i:])
+		}
+		content = string(utf16.Decode(units))
+	}
+	return strings.ReplaceAll(strings.TrimLeft(content, BOM), "\n"+BOM, "\n")
+}
+
+// IsUTF16 reports whether content is text in UTF-16, as Windows PowerShell writes it.
+func IsUTF16(content string) bool { return utf16Order(content) != nil }
+
+// utf16Order tells UTF-16 by its byte order mark, or by two ASCII characters at the start.
+func utf16Order(content string) binary.ByteOrder {
+	switch {
+	case strings.HasPrefix(content, "\xff\xfe"):
+		return binary.LittleEndian
+	case strings.HasPrefix(content, "\xfe\xff"):
+		return binary.BigEndian
+	case len(content) < 4:
+		return nil
+	case isASCIIText(content[0]) && content[1] == 0 && isASCIIText(content[2]) && content[3] == 0:
+		return binary.LittleEndian
+	case content[0] == 0 && isASCIIText(content[1]) && content[2] == 0 && isASCIIText(content[3]):
+		return binary.BigEndian
+	}
+	return nil
+}
+
+func isASCIIText(b byte) bool { return b >= ' ' && b <= '~' || b == '\t' || b == '\r' || b == '\n' }
+
+var quotes = [][2]string{{`"`, `"`}, {"'", "'"}, {"“", "”"}, {"‘", "’"}}
+
+// Unquote removes one pair of surrounding quotes, which `docker --env-file` and cmd.exe
+// pass on as part of a value.
+func Unquote(text string) string {
+	for _, pair := range quotes {
+		inner, opens := strings.CutPrefix(text, pair[0])
+		inner, closes := strings.CutSuffix(inner, pair[1])
+		if opens && closes {
+			return inner
+		}
+	}
+	return text
+}
+
+// Value reads a value in which surrounding whitespace and quotes mean nothing, such as an
+// API token's secret.
+func Value(content string) string { return trim(Unquote(trim(Decode(content)))) }
+
+// trim also removes the zero-width spaces that come along from web pages, and the Ctrl-Z
+// with which DOS tools end a file.
+func trim(text string) string {
+	return strings.Trim(text, " \t\r\n\v\f\u00a0\u200b\x1a"+BOM)
+}
+
+// Password reads a password file: all of it but the line ending.
+func Password(content string) string { return strings.TrimRight(Decode(content), "\r\n") }
+
+var tokenPrefix = regexp.MustCompile(`(?i)^(Authorization:\s*)?PVEAPIToken[= ]`)
+
+// Token reads an API token or its id, also as the HTTP header that carries it.
+func Token(content string) string { return Value(tokenPrefix.ReplaceAllString(Value(content), "")) }
+
+var fingerprintPrefix = regexp.MustCompile(`(?i)^(sha-?256[ _]?)?(fingerprint)?(\s*\(sha-?256\))?\s*[=:]\s*`)
+
+// Fingerprint reads a SHA-256 fingerprint, also as openssl prints it.
+func Fingerprint(content string) string {
+	return Value(fingerprintPrefix.ReplaceAllString(Value(content), ""))
+}
