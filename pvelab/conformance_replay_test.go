@@ -57,6 +57,9 @@ type replay struct {
 func newReplay(t *testing.T, version string, tp *topic, schema *router) *replay {
 	t.Helper()
 	l := recordersNode(t, version)
+	if strings.HasPrefix(tp.id, "v") {
+		l.locked(func() { withoutTemplates(l) })
+	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(l.CAPEM()) {
 		t.Fatal("the lab's CA is no certificate")

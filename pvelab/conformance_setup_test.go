@@ -85,6 +85,18 @@ func furnish(l *Lab) error {
 	return nil
 }
 
+// withoutTemplates leaves the node as it was when the topics v1 to va began.
+func withoutTemplates(l *Lab) {
+	files := l.storages["local"].at("pve1")
+	for _, vmid := range []int{9000, 9001} {
+		for _, volid := range l.guests[vmid].volumes() {
+			delete(files, volid)
+		}
+		delete(l.guests, vmid)
+	}
+	files["local:import/lab-guest.qcow2"].virtual = 64 << 20
+}
+
 func recordersTemplate(l *Lab, vmid int, conf guestConfig) {
 	g := newGuest("qemu", vmid, "pve1")
 	g.conf = conf
