@@ -33,6 +33,8 @@ type ProviderData struct {
 	Timeouts Timeouts
 	// Fences are those that this run has read and performed.
 	Fences FenceRun
+	// Replacements are the guests that this run may replace.
+	Replacements Replacements
 
 	reuse reuse
 	// claims are the objects that this run was planned to make.

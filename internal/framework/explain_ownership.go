@@ -58,9 +58,10 @@ func creation(err error) (explanation, bool) {
 		}, true
 	case errors.As(err, &taken):
 		return explanation{
-			cause:  "the id is taken",
-			said:   sentence(taken.Error()),
-			remedy: "Choose another vmid, or leave it out: then a free one is taken.",
+			cause: "the id is taken",
+			said:  sentence(taken.Error()),
+			remedy: "Choose another vmid, or leave it out: then a free one is taken. " +
+				"If it is the guest that this one replaces, remove create_before_destroy here and from what depends on the guest, which passes it on: two guests cannot have one id.",
 		}, true
 	case errors.As(err, &exhausted) && exhausted.Entry != "":
 		return explanation{

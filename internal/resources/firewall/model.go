@@ -38,6 +38,7 @@ type model struct {
 	Comments   types.Map    `tfsdk:"comments"`
 	Spoofing   types.Map    `tfsdk:"spoof_protection"`
 	AcceptRisk types.Bool   `tfsdk:"accept_lockout_risk"`
+	Reapply    types.Bool   `tfsdk:"reapply"`
 
 	// whole is set for an import, which is about everything.
 	whole bool

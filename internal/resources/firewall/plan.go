@@ -24,11 +24,16 @@ func (r *Resource) SpareConfig(context.Context, *tfsdk.State, *diag.Diagnostics)
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if req.Plan.Raw.IsNull() {
 		r.MayChange(ctx, req, resp)
+		r.noteDestroyed(ctx, req, &resp.Diagnostics)
 		return
 	}
 	d := draft{plan: fields(req.Config.Raw), state: fields(req.State.Raw), diags: &resp.Diagnostics}
 	d.plan["id"] = d.state["id"]
-	if !d.changes() {
+	if d.state != nil {
+		r.AddDeferredWarnings(d.diags)
+	}
+	guestReplaced := r.IsReplaced(d.guestID(ctx))
+	if !d.changes() && !guestReplaced {
 		resp.Plan.Raw = req.State.Raw
 		return
 	}
@@ -41,6 +46,9 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	want := d.settle(ctx)
 	if d.diags.HasError() {
 		return
+	}
+	if guestReplaced {
+		d.planReapply(req.Config.Raw)
 	}
 	resp.Plan.Raw = tftypes.NewValue(req.Config.Raw.Type(), d.plan)
 	for _, name := range []string{"scope", "tag"} {

@@ -99,15 +99,15 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	if resp.Diagnostics.HasError() || !j.staysOpen(ctx, config, state) {
 		return
 	}
-	if err := j.known(ctx); err != nil {
+	findGuest := j.known
+	if r.IsReplaced(j.scope.VMID) {
+		findGuest = func(ctx context.Context) error { return j.followGuest(ctx, planned) }
+	}
+	if err := sequence(ctx, findGuest, j.run); err != nil {
 		framework.AddError(&resp.Diagnostics, "change the firewall of "+j.scope.String(), err)
 		return
 	}
-	if err := j.run(ctx); err != nil {
-		framework.AddError(&resp.Diagnostics, "change the firewall of "+j.scope.String(), err)
-		return
-	}
-	planned.ID = types.StringValue(planned.identifier(j.scope))
+	planned.ID, planned.Reapply = types.StringValue(planned.identifier(j.scope)), types.BoolNull()
 	resp.Diagnostics.Append(resp.State.Set(ctx, &planned)...)
 	j.save(ctx, resp.Private)
 	j.setIdentity(ctx, planned.ID.ValueString(), resp.Identity)

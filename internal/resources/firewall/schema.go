@@ -26,8 +26,9 @@ func (r *Resource) Schema(_ context.Context, _ resource.SchemaRequest, resp *res
 			"A guest's firewall is only changed where the guest carries this provider's marker. What is not configured is left alone: options, sets and aliases of other names, " +
 			"and the rules where `rules` is not given at all.",
 		Attributes: map[string]schema.Attribute{
-			"id":    computed.String("What the firewall belongs to, such as `vm/20001`, `node/pve1`, `cluster` or `security_group/web`, with `:tag` behind it where only tagged rules are owned. It is what an import takes."),
-			"scope": scopeAttribute(),
+			"id":      computed.String("What the firewall belongs to, such as `vm/20001`, `node/pve1`, `cluster` or `security_group/web`, with `:tag` behind it where only tagged rules are owned. It is what an import takes."),
+			"scope":   scopeAttribute(),
+			"reapply": framework.ReapplyAttribute(),
 			"foreign": schema.BoolAttribute{
 				Optional:            true,
 				MarkdownDescription: "Must be `true` for the firewall of a node, of the cluster, or for a security group, which belong to no guest that was made here.",
@@ -83,7 +84,7 @@ func (r *Resource) Schema(_ context.Context, _ resource.SchemaRequest, resp *res
 func scopeAttribute() schema.Attribute {
 	return schema.SingleNestedAttribute{
 		Required:            true,
-		MarkdownDescription: "What the firewall belongs to: exactly one of these. A change makes another resource.",
+		MarkdownDescription: "What the firewall belongs to: exactly one of these. Changing this forces replacement.",
 		Attributes: map[string]schema.Attribute{
 			"vm": schema.Int64Attribute{
 				Optional: true, Validators: []validator.Int64{framework.VMID()}, MarkdownDescription: "The id of a virtual machine.",

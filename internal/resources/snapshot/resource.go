@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -30,6 +31,9 @@ func New() resource.Resource { return &Resource{framework.ResourceBase{Name: "sn
 // ModifyPlan refuses a snapshot that PVE could not make of a guest that is there.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	diags := &resp.Diagnostics
+	if !req.State.Raw.IsNull() && !req.Plan.Raw.IsNull() {
+		r.planGuest(ctx, req, resp)
+	}
 	if !r.Ready() || !r.MayChange(ctx, req, resp) || !req.State.Raw.IsNull() || req.Plan.Raw.IsNull() {
 		return
 	}
@@ -71,33 +75,40 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	}
 	ctx, cancel := framework.Bounded(ctx, plan.Timeouts.Create, r.Data.Timeouts.Create, diags)
 	defer cancel()
-	vmid, name := int(plan.VMID.ValueInt64()), plan.Name.ValueString()
+	if plan.create(ctx, client, diags) {
+		diags.Append(resp.State.Set(context.WithoutCancel(ctx), &plan)...)
+		plan.identify(context.WithoutCancel(ctx), resp.Identity, diags)
+	}
+}
+
+// create takes the planned snapshot, and reports whether it belongs in the state.
+func (m *model) create(ctx context.Context, client *proxmox.Client, diags *diag.Diagnostics) bool {
+	vmid, name := int(m.VMID.ValueInt64()), m.Name.ValueString()
 	action := fmt.Sprintf("make the snapshot %q of guest %d", name, vmid)
-	guest, err := lifecycle.Find(ctx, client, vmid, plan.UID.ValueString())
+	guest, err := lifecycle.Find(ctx, client, vmid, m.UID.ValueString())
 	if err != nil {
 		framework.AddError(diags, action, err)
-		return
+		return false
 	}
 	made, err := lifecycle.Snapshot(ctx, client, guest, proxmox.SnapshotRequest{
-		Name: name, Description: plan.Description.ValueString(), Memory: plan.IncludeRAM.ValueBool(),
+		Name: name, Description: m.Description.ValueString(), Memory: m.IncludeRAM.ValueBool(),
 	}, func(line string) { framework.Log(ctx, line, nil) })
 	var taken *lifecycle.SnapshotExistsError
 	switch {
 	case errors.As(err, &taken):
 		framework.AddError(diags, action, err, fmt.Sprintf("It is not taken over. Choose another name, delete it, or import it: terraform import ADDRESS %d/%s", vmid, name))
-		return
+		return false
 	case err != nil && ctx.Err() != nil:
-		// PVE may still make it: the next apply deletes it and makes it anew.
+		// PVE may still make it: the next apply finds it, or takes it again.
 		framework.AddError(diags, action, err)
-		plan.UID, plan.Created, plan.IncludeRAM = types.StringValue(guest.UID), types.StringNull(), types.BoolValue(plan.IncludeRAM.ValueBool())
+		m.UID, m.Created, m.IncludeRAM = types.StringValue(guest.UID), types.StringNull(), types.BoolValue(m.IncludeRAM.ValueBool())
 	case err != nil:
 		framework.AddError(diags, action, err)
-		return
+		return false
 	default:
-		plan.take(guest, made)
+		m.take(guest, made)
 	}
-	diags.Append(resp.State.Set(context.WithoutCancel(ctx), &plan)...)
-	plan.identify(context.WithoutCancel(ctx), resp.Identity, diags)
+	return true
 }
 
 // Read looks whether the snapshot is still there.
@@ -153,7 +164,7 @@ func isLost(err error) bool {
 	return proxmox.HasStanding(err, proxmox.Gone) || proxmox.HasStanding(err, proxmox.Stranger)
 }
 
-// Update changes the description.
+// Update changes the description, or takes the snapshot again of a guest that was replaced.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	diags := &resp.Diagnostics
 	plan := framework.Get[model](ctx, req.Plan, diags)
@@ -161,21 +172,35 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	if client == nil {
 		return
 	}
-	ctx, cancel := framework.Bounded(ctx, plan.Timeouts.Update, r.Data.Timeouts.Update, diags)
-	defer cancel()
-	if plan.Description.ValueString() != state.Description.ValueString() {
-		name := plan.Name.ValueString()
-		guest, err := lifecycle.Find(ctx, client, int(plan.VMID.ValueInt64()), state.UID.ValueString())
-		if err == nil {
-			err = lifecycle.DescribeSnapshot(ctx, client, guest, name, plan.Description.ValueString())
-		}
-		if err != nil {
-			framework.AddError(diags, "change the description of the snapshot "+name, err)
-			return
-		}
+	timeout, otherwise := plan.Timeouts.Update, r.Data.Timeouts.Update
+	if plan.Created.IsUnknown() {
+		timeout, otherwise = plan.Timeouts.Create, r.Data.Timeouts.Create
 	}
-	diags.Append(resp.State.Set(ctx, &plan)...)
-	plan.identify(ctx, resp.Identity, diags)
+	ctx, cancel := framework.Bounded(ctx, timeout, otherwise, diags)
+	defer cancel()
+	if plan.update(ctx, client, state, diags) {
+		diags.Append(resp.State.Set(context.WithoutCancel(ctx), &plan)...)
+		plan.identify(context.WithoutCancel(ctx), resp.Identity, diags)
+	}
+}
+
+// update reports whether the plan belongs in the state.
+func (m *model) update(ctx context.Context, client *proxmox.Client, state model, diags *diag.Diagnostics) bool {
+	redescribed := m.Description.ValueString() != state.Description.ValueString()
+	if !m.Created.IsUnknown() && !redescribed {
+		return true
+	}
+	name := m.Name.ValueString()
+	guest, err := lifecycle.Find(ctx, client, int(m.VMID.ValueInt64()), state.UID.ValueString())
+	if m.Created.IsUnknown() && (isLost(err) || !m.UID.IsUnknown() && !m.UID.Equal(state.UID)) {
+		return m.create(ctx, client, diags)
+	}
+	if err == nil && redescribed {
+		err = lifecycle.DescribeSnapshot(ctx, client, guest, name, m.Description.ValueString())
+	}
+	framework.AddError(diags, "update the snapshot "+name, err)
+	m.UID, m.Created = state.UID, state.Created
+	return err == nil
 }
 
 // Delete deletes the snapshot. What is gone is a success.

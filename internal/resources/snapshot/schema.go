@@ -41,18 +41,18 @@ const longestName = 40
 
 // Schema describes the resource.
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
-	fixed := []planmodifier.String{stringplanmodifier.UseStateForUnknown(), stringplanmodifier.RequiresReplaceIfConfigured()}
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "A snapshot of a VM or a container that the provider owns: the state of its volumes and its configuration, to which the action `proxmox_rollback` brings it back. " +
-			"It takes storages that make snapshots, such as thin LVM, ZFS, Ceph, or files in the format `qcow2`. A snapshot is no backup: it is on the guest's own storage, and goes with the guest.",
+			"It takes storages that make snapshots, such as thin LVM, ZFS, Ceph, or files in the format `qcow2`. A snapshot is no backup: it is on the guest's own storage, and goes with the guest. " +
+			"When the guest is replaced, the same apply takes a snapshot of the new guest under this name.",
 		Attributes: map[string]schema.Attribute{
 			"vmid": schema.Int64Attribute{
 				Required: true, Validators: []validator.Int64{framework.VMID()}, PlanModifiers: []planmodifier.Int64{int64planmodifier.RequiresReplace()},
-				MarkdownDescription: "The guest, inside the provider's `vmid_range`. A change makes another snapshot.",
+				MarkdownDescription: "The guest, inside the provider's `vmid_range`. Changing this forces replacement.",
 			},
 			"uid": schema.StringAttribute{
-				Optional: true, Computed: true, PlanModifiers: fixed,
-				MarkdownDescription: "The guest's `uid`. Given, it keeps the snapshot from being made of another guest that has got the id, and makes a new one where the guest is replaced.",
+				Optional: true, Computed: true, PlanModifiers: []planmodifier.String{stringplanmodifier.UseStateForUnknown()},
+				MarkdownDescription: "The guest's `uid`. Given, it keeps the snapshot from being made of another guest that has got the id. A change takes the snapshot again.",
 			},
 			"name": schema.StringAttribute{
 				Required: true, PlanModifiers: []planmodifier.String{stringplanmodifier.RequiresReplace()},
@@ -60,13 +60,13 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 					stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]+$`), "must be at least two letters, digits, hyphens and underscores, beginning with a letter"),
 					stringvalidator.LengthAtMost(longestName), stringvalidator.NoneOf("current", "pending", "vzdump"),
 				},
-				MarkdownDescription: "Its name, which no other snapshot of the guest has. A change makes another snapshot.",
+				MarkdownDescription: "Its name, which no other snapshot of the guest has. Changing this forces replacement.",
 			},
 			"description": schema.StringAttribute{Optional: true, MarkdownDescription: "What it is for."},
 			"include_ram": schema.BoolAttribute{
 				Optional: true, Computed: true, PlanModifiers: []planmodifier.Bool{boolplanmodifier.UseStateForUnknown(), boolplanmodifier.RequiresReplaceIfConfigured()},
 				MarkdownDescription: "Whether the memory of a VM that runs is kept too, so that a rollback has it go on where it was. That takes twice the VM's memory on its storage. " +
-					"Of a VM that is stopped there is none to keep. A change makes another snapshot.",
+					"Of a VM that is stopped there is none to keep. Changing this forces replacement.",
 			},
 			"created": schema.StringAttribute{
 				Computed: true, PlanModifiers: []planmodifier.String{stringplanmodifier.UseStateForUnknown()},

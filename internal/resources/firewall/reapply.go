@@ -1,0 +1,57 @@
+package firewall
+
+import (
+	"context"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+	"github.com/hashicorp/terraform-plugin-go/tftypes"
+)
+
+// guestID is the id of the guest in the state, 0 for none.
+func (d *draft) guestID(ctx context.Context) int {
+	scope := fields(d.state["scope"])
+	for _, kind := range []string{"vm", "container"} {
+		if raw := scope[kind]; !raw.IsNull() {
+			value, _ := types.Int64Type.ValueFromTerraform(ctx, raw)
+			vmid, _ := value.(types.Int64)
+			return int(vmid.ValueInt64())
+		}
+	}
+	return 0
+}
+
+// planReapply plans an update for a guest that is replaced, see [framework.Reapply]. Beside a
+// known change the attribute stays null, which holds at apply in whatever order that goes.
+func (d *draft) planReapply(config tftypes.Value) {
+	if !d.changes() || !config.IsFullyKnown() {
+		d.plan["reapply"] = tftypes.NewValue(tftypes.Bool, tftypes.UnknownValue)
+	}
+}
+
+// noteDestroyed keeps the plan of the guest's destruction from warning of this firewall.
+func (r *Resource) noteDestroyed(ctx context.Context, req resource.ModifyPlanRequest, diags *diag.Diagnostics) {
+	var state model
+	diags.Append(req.State.GetAttribute(ctx, path.Root("scope"), &state.Scope)...)
+	scope, ok := state.scope(ctx, diags)
+	if !ok {
+		return
+	}
+	r.NoteDestroyed("firewall", scope.String())
+	if attributes := fields(req.State.Raw); !attributes["rules"].IsNull() && attributes["tag"].IsNull() {
+		r.NoteDestroyed("firewall rules", scope.String())
+	}
+}
+
+// followGuest turns the job to the guest that has replaced the one in the state. Nothing of
+// that one's firewall is left, so all that is planned is written, also what an import found.
+func (j *job) followGuest(ctx context.Context, planned model) error {
+	old := j.guest.UID
+	if err := j.identify(ctx); err != nil || j.guest.UID == old {
+		return err
+	}
+	j.want, j.was, j.kept = planned.ruleset(), ruleset{}, nil
+	return nil
+}

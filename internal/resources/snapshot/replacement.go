@@ -1,0 +1,29 @@
+package snapshot
+
+import (
+	"context"
+
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/framework"
+)
+
+// planGuest plans what becomes of a snapshot whose guest changes. Of a guest that is replaced
+// under its id it is taken again by an update, for the reason given at [framework.Reapply].
+func (r *Resource) planGuest(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	diags := &resp.Diagnostics
+	r.AddDeferredWarnings(diags)
+	config, state := framework.Get[model](ctx, req.Config, diags), framework.Get[model](ctx, req.State, diags)
+	switch {
+	case diags.HasError():
+	case config.VMID.Equal(state.VMID) && !config.UID.Equal(state.UID) && r.IsReplaced(int(state.VMID.ValueInt64())):
+		diags.Append(resp.Plan.SetAttribute(ctx, path.Root("created"), types.StringUnknown())...)
+		if config.UID.IsNull() {
+			diags.Append(resp.Plan.SetAttribute(ctx, path.Root("uid"), types.StringUnknown())...)
+		}
+	case !config.UID.IsNull() && !config.UID.Equal(state.UID):
+		resp.RequiresReplace.Append(path.Root("uid"))
+	}
+}
