@@ -73,6 +73,9 @@ type Kind struct {
 	// Loses are sets out of which PVE takes what is deleted, which may be in the same run:
 	// groups out of their users, guests out of their rules.
 	Loses []string
+	// Guests are the ids of the guests with which PVE deletes the object, or a part of it, sorted.
+	// It is restored when one of them is replaced. Nil for kinds that name no guests.
+	Guests func(settings.Document) []int
 	// Always are keys that PVE wants with every change.
 	Always []string
 	// Lines are keys that PVE takes several times, once for each line of the value.
@@ -124,6 +127,8 @@ type Change struct {
 	kind *Kind
 	// found is the object as it was read a moment ago; nil where it was not.
 	found proxmox.Object
+	// reapplies is set where the object is only restored for a guest that is replaced.
+	reapplies bool
 }
 
 // placeholder is an attribute in an ID.

@@ -25,6 +25,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 	if req.Plan.Raw.IsNull() {
 		change.Deletes = true
+		r.NoteDestroyed(r.Kind.Name, r.Kind.id(change.State))
 		r.check(ctx, &change)
 		return
 	}
@@ -32,6 +33,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	change.Plan = config.Clone()
 	planner := settings.Planner{Applied: r.Kind.owned(change.State)}
 	change.Plan.Put(planner.Object(&r.Kind.Settings, path.Empty(), config.Object(), change.State.Object()))
+	change.reapplies = r.planReapply(req, &change)
 	change.Plan.Save(ctx, &resp.Plan.Raw, &resp.Diagnostics)
 	if change.State.Exists() {
 		resp.RequiresReplace = append(resp.RequiresReplace, replaced(&r.Kind.Settings, path.Empty(), r.Kind.Types, change.Plan.Values, change.State.Values)...)
@@ -75,7 +77,7 @@ func (r *Resource) check(ctx context.Context, change *Change) {
 	if !r.Kind.use(object).Check(ctx, change.Client, change.Diags) {
 		return
 	}
-	if r.Kind.Check != nil {
+	if r.Kind.Check != nil && !change.reapplies {
 		r.Kind.Check(ctx, change)
 	}
 	if change.Deletes {

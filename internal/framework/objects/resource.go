@@ -36,6 +36,9 @@ func NewResource(k *Kind) *Resource { return &Resource{framework.ResourceBase{Na
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	attributes := r.Kind.Settings.Attributes()
 	attributes["timeouts"] = timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true})
+	if r.Kind.Guests != nil {
+		attributes[framework.Reapply] = framework.ReapplyAttribute()
+	}
 	resp.Schema = schema.Schema{MarkdownDescription: r.Kind.Doc, Attributes: attributes}
 }
 
@@ -156,7 +159,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	ctx, cancel := framework.Bounded(ctx, plan.Timeouts().Update, r.Data.Timeouts.Update, &resp.Diagnostics)
 	defer cancel()
 
-	err := r.Kind.change(ctx, client, config, plan, state)
+	err := r.changeOrRestore(ctx, client, config, plan, state)
 	if err != nil && (!apierrors.IsLostAnswer(err) || !r.Kind.holds(ctx, client, plan)) {
 		framework.AddError(&resp.Diagnostics, "change "+r.Kind.called(plan), err)
 		return

@@ -22,7 +22,7 @@ var acl = objects.Kind{
 	Doc: "A line of the access control: somebody has a role on a path. Lines that other resources or people have made are left alone. " +
 		"A token with privilege separation needs its own lines, and has no more rights than its user.",
 	List: aclPath, Item: aclPath, Facts: true, Blank: true, Always: []string{"path", "role", "principal"},
-	Seen: seenLine, Sent: sendLine, Check: checkACL,
+	Seen: seenLine, Sent: sendLine, Check: checkACL, Guests: guestOfACL,
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "path", Key: "path", Place: settings.Whole{}, Source: settings.Required, Fixed: true,

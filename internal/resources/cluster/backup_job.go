@@ -18,11 +18,11 @@ import (
 )
 
 var backupJob = objects.Kind{
-	Name: "backup_job", Noun: "backup job", Loses: []string{"guests"}, ID: "{id}",
+	Name: "backup_job", Noun: "backup job", Loses: []string{"guests", "exclude"}, ID: "{id}",
 	Doc: "A job that backs guests up when it is due: those of `guests`, of a `pool`, or `all`. A job says nothing of backups that are there: they stay when it goes.",
 	// PVE makes up an id and does not tell which: a job that nobody can name is nobody's.
 	List: "/cluster/backup", Item: "/cluster/backup/{id}",
-	Uses: map[string]string{"storage": "storage", "pool": "pool"}, Check: checkBackupJob,
+	Uses: map[string]string{"storage": "storage", "pool": "pool"}, Check: checkBackupJob, Guests: guestsIn("guests", "exclude"),
 	// Some keys are refused without the storage.
 	Always: []string{"storage"},
 	Seen:   proxmox.Object.Properties, Sent: sendBackupJob,

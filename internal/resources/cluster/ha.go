@@ -29,7 +29,7 @@ var haRule = objects.Kind{
 	List: "/cluster/ha/rules", Item: "/cluster/ha/rules/{rule}", Guarded: true, Always: []string{"type"},
 	Since: 9, Instead: "It has HA groups: see proxmox_ha_group.",
 	Seen: func(rule proxmox.Object) { rule["resources"] = haKind.ReplaceAllString(rule["resources"], "") },
-	Sent: sendRule, Check: checkRule,
+	Sent: sendRule, Check: checkRule, Guests: guestsIn("guests"),
 	Settings: settings.Group{Arrange: arrangeRule, Settings: []settings.Setting{
 		haName("rule", "The rule's name."),
 		{

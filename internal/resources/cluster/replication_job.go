@@ -27,7 +27,7 @@ var replicationJob = objects.Kind{
 	Doc: "A job that copies the volumes of a guest to another node, for guests that this provider has not made: its own have `replication`. Only volumes on ZFS are copied. " +
 		"With the job its copies go, which PVE does within some minutes. A job that exists already is taken over by an import alone.",
 	List: "/cluster/replication", Item: "/cluster/replication/{id}",
-	Check: checkReplicationJob, Sent: sendReplicationJob, After: awaitRemoval,
+	Check: checkReplicationJob, Sent: sendReplicationJob, After: awaitRemoval, Guests: guestOfReplication,
 	Settings: settings.Group{Arrange: arrangeReplicationJob, Settings: []settings.Setting{
 		{
 			Name: "id", Key: "id", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Doc: "The guest's id, and the number of the job among those of the guest: `110-0`.",
