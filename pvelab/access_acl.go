@@ -36,7 +36,7 @@ func groupCreate(c *call) (any, error) {
 	if c.lab.access.groups[name] != nil {
 		return nil, fail("create group failed: group '%s' already exists", name)
 	}
-	c.lab.access.groups[name] = &group{comment: c.params.str("comment"), users: map[string]bool{}}
+	c.lab.access.groups[name] = &group{comment: percentEncoded(c.params.str("comment")), users: map[string]bool{}}
 	return nothing(c)
 }
 
@@ -66,7 +66,7 @@ func groupUpdate(c *call) (any, error) {
 		return nil, prefixed("update group failed", err)
 	}
 	if c.params.has("comment") {
-		g.comment = c.params.str("comment")
+		g.comment = percentEncoded(c.params.str("comment"))
 	}
 	return nothing(c)
 }

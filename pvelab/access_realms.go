@@ -28,7 +28,7 @@ var (
 )
 
 var realmKind = &objectKind{
-	list: "/access/domains", key: "realm", file: realmFile, types: realmTypes, withDigest: true,
+	list: "/access/domains", key: "realm", file: realmFile, types: realmTypes, withDigest: true, style: encodedComments,
 	exists: says("domain '%s' already exists"),
 	missing: map[string]refuser{
 		http.MethodGet:    says("domain '%s' does not exist"),

@@ -109,8 +109,8 @@ func (t *token) change(c *call) {
 	if p.has("expire") {
 		t.expire = p.integer("expire")
 	}
-	if p.str("comment") != "" || p.has("comment") && c.lab.has(tokenCommentsEmptied) {
-		t.comment = p.str("comment")
+	if comment := p.str("comment"); comment != "" && comment != "0" || p.has("comment") && c.lab.has(tokenCommentsEmptied) {
+		t.comment = percentEncoded(comment)
 	}
 }
 
@@ -122,6 +122,9 @@ func (t *token) sent(p params) map[string]any {
 		if p.has(k) {
 			out[k] = p.str(k)
 		}
+	}
+	if comment := p.str("comment"); comment != "" && t.comment == percentEncoded(comment) {
+		out["comment"] = comment
 	}
 	return out
 }

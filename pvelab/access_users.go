@@ -135,6 +135,9 @@ func userCreate(c *call) (any, error) {
 		delete(c.lab.access.users, id)
 		return nil, prefixed("create user failed", err)
 	}
+	if isWide(id) {
+		c.lab.encodeUserIDs()
+	}
 	return nothing(c)
 }
 
@@ -170,7 +173,7 @@ func (c *call) changeUser(u *user) error {
 		"comment": &u.comment, "email": &u.email, "firstname": &u.firstname, "lastname": &u.lastname, "keys": &u.keys,
 	} {
 		if p.has(name) {
-			*field = p.str(name)
+			*field = percentEncoded(p.str(name))
 		}
 	}
 	return nil
@@ -184,7 +187,12 @@ func (l *Lab) leaveGroups(id string) {
 
 func userDelete(c *call) (any, error) {
 	id := c.params.str("userid")
-	delete(c.lab.access.users, id)
+	if root := c.lab.access.users[id]; id == rootUser {
+		// PVE makes no exception, and adds root again. Its password is the node's.
+		c.lab.access.users[id] = &user{id: id, enabled: true, password: root.password, tokens: map[string]*token{}}
+	} else {
+		delete(c.lab.access.users, id)
+	}
 	c.lab.leaveGroups(id)
 	c.lab.dropACL(func(e aclEntry) bool {
 		return e.kind == "user" && e.id == id || e.kind == "token" && strings.HasPrefix(e.id, id+"!")

@@ -1,7 +1,10 @@
 package pvelab
 
 import (
+	"errors"
+	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -9,7 +12,7 @@ import (
 
 func (l *Lab) routeBackupJobs() {
 	l.serve(&objectKind{
-		list: "/cluster/backup", key: "id", file: "jobs.cfg",
+		list: "/cluster/backup", key: "id", file: "jobs.cfg", style: encodedComments,
 		types:  map[string]properties{"vzdump": {}},
 		exists: says("Job '%s' already exists"),
 		missing: map[string]refuser{
@@ -59,6 +62,12 @@ func checkBackupJob(c *call, _ string, conf params) error {
 	if err := settleSchedule(c.params, conf); err != nil {
 		return err
 	}
+	if err := checkNotesTemplate(c.params.str("notes-template")); err != nil {
+		return fail("400 Parameter verification failed.\nnotes-template: %s\n", err)
+	}
+	if c.params.has("prune-backups") {
+		conf["prune-backups"] = jobRetention(c.params.str("prune-backups"))
+	}
 	if c.method == http.MethodPost && !conf.has("enabled") {
 		conf["enabled"] = "1"
 	}
@@ -68,6 +77,49 @@ func checkBackupJob(c *call, _ string, conf params) error {
 		}
 	}
 	return chooseGuests(c.params, conf)
+}
+
+var (
+	notesEscape   = regexp.MustCompile(`\\.`)
+	notesVariable = regexp.MustCompile(`\{\{([^\s{}]+)\}\}`)
+)
+
+// checkNotesTemplate refuses a template that PVE could not fill.
+func checkNotesTemplate(template string) error {
+	if strings.Contains(template, "\n") {
+		return errors.New("contains a line feed")
+	}
+	var unknown []string
+	for _, at := range notesEscape.FindAllStringIndex(template, -1) {
+		if escape := template[at[0]:at[1]]; escape != `\n` && escape != `\\` {
+			unknown = append(unknown, fmt.Sprintf("escape sequence '%s' at char %d", escape, at[0]))
+		}
+	}
+	for _, at := range notesVariable.FindAllStringSubmatchIndex(template, -1) {
+		if name := template[at[2]:at[3]]; !slices.Contains(words("cluster guestname node vmid"), name) {
+			unknown = append(unknown, fmt.Sprintf("variable '%s' at char %d", name, at[1]-len(name)))
+		}
+	}
+	if len(unknown) > 0 {
+		return errors.New("found unknown: " + strings.Join(unknown, ", "))
+	}
+	return nil
+}
+
+// jobRetention is what a job keeps of a retention: keep-all=0 is dropped, and where no
+// number is above zero, all is kept.
+func jobRetention(given string) string {
+	counts := parsePairs(given)
+	delete(counts, "keep-all")
+	var kept []string
+	limits := false
+	for _, name := range sortedKeys(counts) {
+		kept, limits = append(kept, name+"="+counts[name]), limits || number(counts[name]) > 0
+	}
+	if !limits {
+		return "keep-all=1"
+	}
+	return strings.Join(kept, ",")
 }
 
 // mayBackUp demands the rights that a job needs beyond those of the schema.

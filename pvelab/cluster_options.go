@@ -120,6 +120,12 @@ func optionsUpdate(c *call) (any, error) {
 		return nil, fail("lower (%d) <= upper (%d) boundary rule broken", lower, upper)
 	}
 	next.modernise()
+	description := next["description"] // It is percent-encoded, unlike the rest.
+	delete(next, "description")
+	rawTexts.settle(next, []map[string]string{next})
+	if description != "" && description != "0" {
+		next["description"] = description
+	}
 	c.lab.clusterState.options = next
 	return nothing(c)
 }

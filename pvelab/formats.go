@@ -97,7 +97,7 @@ func checkNamed(name, value string) error {
 			}
 		}
 	}
-	if base, ok := strings.CutSuffix(name, "-opt"); ok && formats[base] != nil && value != "" {
+	if base, ok := strings.CutSuffix(name, "-opt"); ok && formats[base] != nil && value != "" && value != "0" {
 		return formats[base](value)
 	}
 	return nil

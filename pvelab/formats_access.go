@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"unicode/utf8"
 )
 
 const (
@@ -32,7 +33,7 @@ func registerAccessFormats() {
 var userIDRE = regexp.MustCompile(`^[^\s:/]+@` + realmName + `$`)
 
 func checkUserID(value string) error {
-	switch n := len(value); {
+	switch n := utf8.RuneCountInString(value); {
 	case n < minUserName:
 		return refusal("user name '%s' is too short", value)
 	case n > maxUserName:

@@ -211,9 +211,13 @@ func haCreate(c *call) (any, error) {
 	if l.ha.resources[sid] != nil {
 		return nil, fail("create resource failed: resource ID '%s' already defined", sid)
 	}
+	if err := c.params.lineFeeds(); err != nil {
+		return nil, prefixed("create resource failed", err)
+	}
 	r := &haResource{kind: g.kind, vmid: g.vmid, conf: section{}}
 	c.fill(r.conf, "sid", "type")
 	l.ha.resources[sid] = r
+	l.ha.settleResource(r.conf)
 	return nothing(c)
 }
 
@@ -271,10 +275,11 @@ func haUpdate(c *call) (any, error) {
 	if err := haOptions.checkRemoval(c.params.list("delete"), params{}); err != nil {
 		return nil, prefixed("update resources config failed", err)
 	}
-	c.fill(r.conf, "sid")
-	if r.conf["comment"] == "" {
-		delete(r.conf, "comment")
+	if err := c.params.lineFeeds(); err != nil {
+		return nil, prefixed("update resources config failed", err)
 	}
+	c.fill(r.conf, "sid")
+	l.ha.settleResource(r.conf)
 	return nothing(c)
 }
 

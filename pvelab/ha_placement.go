@@ -51,9 +51,13 @@ func haGroupCreate(c *call) (any, error) {
 	if c.lab.ha.groups[id] != nil {
 		return nil, fail("create ha group failed: ha group ID '%s' already defined", id)
 	}
+	if err := c.params.lineFeeds(); err != nil {
+		return nil, prefixed("create ha group failed", err)
+	}
 	conf := section{}
 	c.fill(conf, "group", "type")
 	c.lab.ha.groups[id] = conf
+	c.lab.ha.settleGroup(conf)
 	return nothing(c)
 }
 
@@ -86,7 +90,11 @@ func haGroupUpdate(c *call) (any, error) {
 	if err := options.checkRemoval(c.params.list("delete"), params{}); err != nil {
 		return nil, prefixed(prefix, err)
 	}
+	if err := c.params.lineFeeds(); err != nil {
+		return nil, prefixed(prefix, err)
+	}
 	c.fill(conf, "group", "type")
+	c.lab.ha.settleGroup(conf)
 	return nothing(c)
 }
 
@@ -150,6 +158,9 @@ func haRuleCreate(c *call) (any, error) {
 // saveRule keeps a rule with a call's changes if it can be obeyed.
 func (c *call) saveRule(id string, rule section) error {
 	if err := c.checkRule(); err != nil {
+		return err
+	}
+	if err := c.decodeRuleComment(); err != nil {
 		return err
 	}
 	c.fill(rule, "rule", "type")

@@ -170,7 +170,7 @@ func nodeConfigUpdate(c *call) (any, error) {
 	if _, err := c.lab.acmeDomains(next); err != nil {
 		return nil, err
 	}
-	if asNotes(next["description"]) == "" {
+	if next["description"] = strings.TrimRight(next["description"], " \t\r\n"); next["description"] == "" || next["description"] == "0" {
 		delete(next, "description")
 	}
 	s.config = next

@@ -27,6 +27,8 @@ type objectKind struct {
 	types map[string]properties
 	// always are objects that are there from the beginning, and again when deleted.
 	always map[string]params
+	// style is how the file holds texts.
+	style textStyle
 	// secrets are properties that are kept elsewhere and never shown.
 	secrets []string
 	// withDigest: the file's digest is in every answer. named: an object alone shows

@@ -59,8 +59,7 @@ func (k *objectKind) save(c *call, id string, conf params) error {
 	for _, name := range k.secrets {
 		delete(conf, name)
 	}
-	c.lab.objectFile(k.file).set(id, conf)
-	return nil
+	return k.style.store(c.lab.objectFile(k.file), id, conf)
 }
 
 func (k *objectKind) update(c *call) (any, error) { return nil, k.fails(c, k.change(c)) }

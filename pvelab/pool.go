@@ -136,7 +136,7 @@ func poolCreate(c *call) (any, error) {
 	if err := c.lab.checkNewPool(id); err != nil {
 		return nil, prefixed("create pool failed", err)
 	}
-	c.lab.pools[id] = &pool{id: id, comment: c.params.str("comment"), vms: map[int]bool{}, storages: map[string]bool{}}
+	c.lab.pools[id] = &pool{id: id, comment: percentEncoded(c.params.str("comment")), vms: map[int]bool{}, storages: map[string]bool{}}
 	return nothing(c)
 }
 
@@ -174,7 +174,7 @@ func poolUpdate(c *call) (any, error) {
 func (p *pool) update(c *call) error {
 	next := p.clone()
 	if c.params.has("comment") {
-		next.comment = c.params.str("comment")
+		next.comment = percentEncoded(c.params.str("comment"))
 	}
 	moved := map[int]*pool{}
 	for _, text := range c.params.list("vms") {

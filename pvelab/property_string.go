@@ -52,7 +52,7 @@ func (ps *propertyString) part(part string) error {
 	if !found {
 		return ps.bare(part)
 	}
-	if key == "" || value == "" {
+	if key == "" || value == "" || strings.Contains(strings.TrimSuffix(value, "\n"), "\n") {
 		return errors.New("missing key in comma-separated list property")
 	}
 	return ps.pair(key, value)

@@ -151,6 +151,9 @@ func (r *router) find(method, path string) (*route, map[string]string) {
 			values[n.name] = strings.Join(segs[i:], "/")
 			break
 		}
+		if n.name == "userid" {
+			seg = asBytes(seg) // PVE decodes parameters as UTF-8, but not the path.
+		}
 		values[n.name] = seg
 	}
 	rt := n.methods[method]

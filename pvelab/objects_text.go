@@ -1,0 +1,211 @@
+package pvelab
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+)
+
+// PVE writes most configuration files without an encoding and reads them as bytes, each of
+// which becomes one character in a response. Perl writes text within Latin-1 byte for byte.
+// One character above U+00FF has it write the whole file as UTF-8, the other sections too.
+
+// isWide reports whether a text has a character above U+00FF.
+func isWide(text string) bool {
+	return strings.ContainsFunc(text, func(r rune) bool { return r > unicode.MaxLatin1 })
+}
+
+// asBytes is a text with one character for each of its bytes.
+func asBytes(text string) string {
+	chars := make([]rune, len(text))
+	for i := range len(text) {
+		chars[i] = rune(text[i])
+	}
+	return string(chars)
+}
+
+// trimBytes drops the whitespace around a value as Perl does for bytes: that of ASCII.
+func trimBytes(text string) string { return strings.Trim(text, " \t\n\r\f\v") }
+
+// percentEncoded is what PVE reads back of a text that it percent-encodes in its file. Spaces
+// are not encoded, so that the outer ones get lost, and Perl treats "0" as empty.
+func percentEncoded(text string) string {
+	if text = strings.Trim(text, " "); text == "0" {
+		return ""
+	}
+	return text
+}
+
+var percentEscape = regexp.MustCompile(`%[0-9A-Fa-f]{2}`)
+
+// percentDecoded is what PVE makes of a text within Latin-1 that it treats as percent-encoded UTF-8.
+func percentDecoded(text string) string {
+	var raw []byte
+	for _, r := range text {
+		raw = append(raw, byte(r)) //nolint:gosec // The text is within Latin-1.
+	}
+	raw = percentEscape.ReplaceAllFunc(raw, func(escape []byte) []byte {
+		b, _ := strconv.ParseUint(string(escape[1:]), 16, 8)
+		return []byte{byte(b)}
+	})
+	return strings.ToValidUTF8(string(raw), "\uFFFD")
+}
+
+// texts are the values of a parameter, which may be an array.
+func (p params) texts(name string) []string {
+	if all, ok := p[name].([]string); ok {
+		return all
+	}
+	return []string{p.str(name)}
+}
+
+// lineFeeds refuses what cannot be one line of a section.
+func (p params) lineFeeds() error {
+	for name := range p {
+		if slices.ContainsFunc(p.texts(name), func(text string) bool { return strings.ContainsAny(text, "\r\n") }) {
+			return fail("property contains a line feed")
+		}
+	}
+	return nil
+}
+
+// rewritten is a copy of a section with each text passed through a function.
+func (p params) rewritten(rewrite func(name, text string) string) params {
+	out := maps.Clone(p)
+	for name, value := range p {
+		switch v := value.(type) {
+		case string:
+			out[name] = rewrite(name, v)
+		case []string:
+			all := make([]string, len(v))
+			for i := range v {
+				all[i] = rewrite(name, v[i])
+			}
+			out[name] = all
+		}
+	}
+	return out
+}
+
+// textStyle is how a file holds the texts of its sections.
+type textStyle int
+
+const (
+	// rawTexts are written without an encoding.
+	rawTexts textStyle = iota
+	// encodedComments are percent-encoded; the other texts are raw.
+	encodedComments
+	// utf8Texts are those of the files that PVE's Rust libraries write.
+	utf8Texts
+)
+
+// isRaw reports whether a property is written without an encoding.
+func (s textStyle) isRaw(name string) bool { return s == rawTexts || s == encodedComments && name != "comment" }
+
+// encoded is a property's text in a file that Perl writes as UTF-8.
+func (s textStyle) encoded(name, text string) string {
+	if s.isRaw(name) {
+		return asBytes(text)
+	}
+	return text
+}
+
+// store puts a section into its file, as PVE reads it back.
+func (s textStyle) store(file *objectFile, id string, conf params) error {
+	if s == utf8Texts {
+		file.set(id, conf.rewritten(func(_, text string) string { return strings.TrimSpace(text) }))
+		return nil
+	}
+	if err := conf.lineFeeds(); err != nil {
+		return err
+	}
+	wide := false
+	conf = conf.rewritten(func(name, text string) string {
+		wide = wide || s.isRaw(name) && isWide(text)
+		return trimBytes(text)
+	})
+	if conf.has("comment") && percentEncoded(conf.str("comment")) == "" {
+		delete(conf, "comment")
+	}
+	file.set(id, conf)
+	if wide {
+		for other, held := range file.byID {
+			file.byID[other] = held.rewritten(s.encoded)
+		}
+	}
+	return nil
+}
+
+// settle is [textStyle.store] for a section that was changed in its place; all are the
+// sections of its file, with that one. [params.lineFeeds] comes before the change.
+func (s textStyle) settle(changed map[string]string, all []map[string]string) {
+	wide := false
+	for name, text := range changed {
+		changed[name], wide = trimBytes(text), wide || s.isRaw(name) && isWide(text)
+	}
+	if percentEncoded(changed["comment"]) == "" {
+		delete(changed, "comment")
+	}
+	for _, conf := range all {
+		for name, text := range conf {
+			if wide {
+				conf[name] = s.encoded(name, text)
+			}
+		}
+	}
+}
+
+// settleResource has an HA resource's texts be what PVE reads back.
+func (m *haManager) settleResource(changed section) {
+	var all []map[string]string
+	for _, r := range m.resources {
+		all = append(all, r.conf)
+	}
+	rawTexts.settle(changed, all)
+}
+
+// settleGroup has an HA group's texts be what PVE reads back.
+func (m *haManager) settleGroup(changed section) {
+	var all []map[string]string
+	for _, conf := range m.groups {
+		all = append(all, conf)
+	}
+	rawTexts.settle(changed, all)
+}
+
+var lineDecodeText = perlLine{"67", "67"}
+
+// decodeRuleComment decodes the comment of an HA rule, which PVE takes as if it came from its file.
+func (c *call) decodeRuleComment() error {
+	if err := c.params.lineFeeds(); err != nil || !c.params.has("comment") {
+		return err
+	}
+	if isWide(c.params.str("comment")) {
+		return fail("Wide character%s", c.lab.perlLine("ParseUtils.pm", lineDecodeText))
+	}
+	c.params["comment"] = percentEncoded(percentDecoded(c.params.str("comment")))
+	return nil
+}
+
+// encodeUserIDs is what writing user.cfg as UTF-8 does to the ids in it.
+func (l *Lab) encodeUserIDs() {
+	users := make(map[string]*user, len(l.access.users))
+	for _, u := range l.access.users {
+		u.id = asBytes(u.id)
+		users[u.id] = u
+	}
+	l.access.users = users
+	for _, g := range l.access.groups {
+		members := make(map[string]bool, len(g.users))
+		for id := range g.users {
+			members[asBytes(id)] = true
+		}
+		g.users = members
+	}
+	for i := range l.access.acl {
+		l.access.acl[i].id = asBytes(l.access.acl[i].id)
+	}
+}
