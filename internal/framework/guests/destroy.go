@@ -35,6 +35,7 @@ func (r *Resource) BeginDelete(ctx context.Context, req resource.DeleteRequest, 
 	if d.Client == nil {
 		return ctx, nil, func() {}
 	}
+	r.Data.NoteReplaced(d.State.Integer("vmid"))
 	ctx, cancel := framework.Bounded(ctx, d.State.Timeouts().Delete, r.Data.Timeouts.Delete, diags)
 	if diags.HasError() {
 		return ctx, nil, cancel
@@ -100,26 +101,13 @@ func (r *Resource) planDestroy(ctx context.Context, req resource.ModifyPlanReque
 		diags.AddError(summary, "It is protected. Set protection = false and apply that first.")
 	}
 	if client != nil {
-		r.Kind.warnSnapshots(ctx, client, state, diags)
+		r.warnDestroyed(ctx, state, req, diags)
 	}
 	if client == nil || onDestroy(state, "purge") {
 		return
 	}
 	if reason := managedBy(ctx, client, state); reason != "" {
 		diags.AddError(summary, reason+" That is not configured here. Nothing was stopped or destroyed. Take it out there first, or set on_destroy = { purge = true } and apply that first.")
-	}
-}
-
-// warnSnapshots tells which snapshots go with a guest. A configuration that was just read
-// names the one that the guest stands on: where there is none, nothing is asked.
-func (k *Kind) warnSnapshots(ctx context.Context, client *proxmox.Client, state settings.Document, diags *diag.Diagnostics) {
-	node, vmid := state.Text("node"), state.Integer("vmid")
-	if config, seen := client.View.Seen(k.Kind, node, vmid); seen && config.Get("parent") == "" {
-		return
-	}
-	snapshots, err := client.Guests(k.Kind).Snapshots(ctx, node, vmid)
-	if err == nil && len(snapshots) > 0 {
-		diags.AddWarning(k.Describe(state)+" has snapshots, which go with it", strings.Join(proxmox.SnapshotNames(snapshots), ", "))
 	}
 }
 

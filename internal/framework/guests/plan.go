@@ -73,6 +73,7 @@ func (r *Resource) BeginPlan(ctx context.Context, req resource.ModifyPlanRequest
 	if resp.Diagnostics.HasError() {
 		return ctx, nil, cancel
 	}
+	r.trackReplacement(ctx, d, req, resp)
 	d.sameTags = sameTags(ctx, d.Client, d.Config.Values[tagsName], d.State.Values[tagsName])
 	return ctx, d, cancel
 }

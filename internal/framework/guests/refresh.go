@@ -40,6 +40,7 @@ func (r *Resource) BeginRead(ctx context.Context, req resource.ReadRequest, resp
 	if client == nil {
 		return ctx, nil, func() {}
 	}
+	r.Data.Replacements.Refreshed(r.Kind.managed(state))
 	if r.Data.KeepsState(ctx, diags) {
 		SaveIdentity(ctx, resp.Identity, state, diags)
 		return ctx, nil, func() {}
