@@ -73,6 +73,47 @@ func (s *StorageService) VolumeUsers(ctx context.Context, node string, shared bo
 	return census.result()
 }
 
+// SnapshotUsers describes the snapshots of VMs that refer to a volume, sorted. As with
+// [StorageService.VolumeUsers], guests that the token may not read are left out, and the
+// response of a VM without such a snapshot is reused for five seconds.
+func (s *StorageService) SnapshotUsers(ctx context.Context, node string, onAllNodes bool, volid string) ([]string, error) {
+	ctx = s.c.Proving(ctx)
+	guests, err := s.c.Cluster.Resources(ctx, "vm")
+	if err != nil {
+		return nil, err
+	}
+	guests = slices.DeleteFunc(guests, func(guest Resource) bool { return guest.Type != string(KindVM) || !onAllNodes && guest.Node != node })
+	var (
+		mu    sync.Mutex
+		users []string
+		errs  []error
+	)
+	readEach(guests, func(guest Resource) {
+		read := func(ctx context.Context) (map[string][]string, error) {
+			return s.c.VMs.SnapshotsByVolume(ctx, guest.Node, guest.VMID)
+		}
+		snapshots, err := shared(ctx, s.c.View, snapshotsKey(guest.Node, guest.VMID), read)
+		if len(snapshots[volid]) > 0 {
+			snapshots, err = read(ctx)
+		}
+		name := NameGuest(KindVM, guest.VMID, guest.Name, guest.Node)
+		mu.Lock()
+		defer mu.Unlock()
+		if err != nil && !apierrors.IsPermission(err) && !apierrors.IsNotFound(err) {
+			errs = append(errs, fmt.Errorf("read the snapshots of %s: %w", name, err))
+		}
+		for _, snapshot := range slices.Compact(snapshots[volid]) {
+			users = append(users, fmt.Sprintf("snapshot %q of %s", snapshot, name))
+		}
+	})
+	slices.Sort(users)
+	return users, errors.Join(errs...)
+}
+
+func snapshotsKey(node string, vmid int) viewKey[map[string][]string] {
+	return viewKey[map[string][]string]{viewPlace{what: "snapshots", node: node, id: strconv.Itoa(vmid), life: drivesLife}}
+}
+
 // volumeCensus asks VMs whether they name a volume.
 type volumeCensus struct {
 	c     *Client

@@ -277,6 +277,7 @@ func (v *View) dropGuest(node string, vmid int) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	delete(v.entries, drivesKey(node, vmid))
+	delete(v.entries, snapshotsKey(node, vmid))
 }
 
 // dropTask is [View.Drop] after a task, whose id is most often that of its guest:

@@ -2,11 +2,13 @@ package image_test
 
 import (
 	"encoding/binary"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/provider"
 )
@@ -129,4 +131,16 @@ func TestSourceFileWrittenDuringTheApply(t *testing.T) {
 	if plan, _ = mustPlan(t, image, from("elsewhere", "one.iso")); len(plan.Replace) != 0 {
 		t.Errorf("the same file in another directory replaces for %v", plan.Replace)
 	}
+}
+
+func TestDeletingAnISOWarnsOfSnapshots(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	image := lab.Manage(t, kind)
+	apply(t, image, iso(protocol.Object{"url": serve(t, map[string]string{"/a.iso": "one"}) + "/a.iso"}))
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 300, byhand.Params{"scsi0": "local-lvm:1", "ide2": "local:iso/a.iso,media=cdrom"}))
+	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/qemu/300/snapshot", byhand.Params{"snapname": "s1"}))
+	protocol.Must(t, lab.Hand.Configure(t.Context(), 300, byhand.Params{"ide2": "none,media=cdrom"}))
+	image.Apply(t, nil).Warnings().Single(t, `snapshot "s1" of VM 300`)
+	wantFiles(t, lab, "iso/a")
 }

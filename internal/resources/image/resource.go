@@ -201,6 +201,9 @@ func isUsed(ctx context.Context, client *proxmox.Client, node, volid string, dia
 		return true
 	}
 	if len(users) == 0 {
+		if snapshots, _ := seeds.InSnapshots(ctx, client, node, volid); snapshots != "" {
+			diags.AddWarning("Snapshots refer to the deleted ISO image", volid+" is in "+snapshots+". After a rollback, empty the VM's drive before it is started.")
+		}
 		return false
 	}
 	names := make([]string, len(users))

@@ -63,27 +63,43 @@ func (k *keeper) replace(ctx context.Context, config, state model, plan *model, 
 	return slices.DeleteFunc(outdated, func(each image) bool { return each == fresh })
 }
 
-// collect deletes the outdated images that no VM names any more, and returns
+// collect deletes the outdated images that no VM or snapshot names any more, and returns
 // the others.
 func (k keeper) collect(ctx context.Context, outdated []image) []image {
 	return slices.DeleteFunc(outdated, func(each image) bool {
 		users, err := k.users(ctx, each)
-		if err == nil && len(users) == 0 {
+		unused := err == nil && len(users) == 0
+		if unused {
+			var snapshots string
+			snapshots, err = seeds.InSnapshots(ctx, k.client, each.Node, each.VolID)
+			unused = err == nil && snapshots == ""
+		}
+		if unused {
 			err = k.client.Storage.Delete(ctx, each.Node, each.VolID)
 		}
 		framework.AddWarning(k.diags, "delete the outdated seed "+each.VolID, err)
-		return err == nil && len(users) == 0
+		return unused && err == nil
 	})
 }
 
 // remove deletes an image. VMs that were made here and hold it still have it
 // taken out of their drives first; any other VM that holds it stops the
-// deletion.
+// deletion, and so does a snapshot.
 func (k keeper) remove(ctx context.Context, held image) {
 	action := "delete the seed " + held.VolID
 	users, err := k.users(ctx, held)
 	if err != nil {
 		framework.AddError(k.diags, action, err)
+		return
+	}
+	snapshots, err := seeds.InSnapshots(ctx, k.client, held.Node, held.VolID)
+	if err != nil {
+		framework.AddError(k.diags, action, err)
+		return
+	}
+	if snapshots != "" {
+		k.diags.AddError("Cannot "+action+": a snapshot refers to it",
+			"It is in "+snapshots+". A VM that is rolled back cannot start without it. Delete the snapshot, and apply again.")
 		return
 	}
 	for _, user := range users {

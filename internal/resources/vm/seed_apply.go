@@ -185,11 +185,19 @@ func (a *vmApply) isOwnSeed(volid string) bool {
 
 // dropSeeds deletes the images that are no longer in use, once the guest's
 // configuration was read after the change. One that another VM came to hold, as a
-// copy of the guest does, waits for the next time.
+// copy of the guest does, or that one of the guest's snapshots refers to, waits for the next time.
 func (a *vmApply) dropSeeds(ctx context.Context) {
 	a.keepSeed()
+	if a.Latest == nil || len(a.seed.note.Outdated) == 0 {
+		return
+	}
+	snapshots, err := a.Client.VMs.SnapshotsByVolume(ctx, a.Latest.Node, a.Latest.VMID)
+	if err != nil {
+		framework.AddWarning(a.Diags, "read the VM's snapshots, so its outdated seeds stay until its next update", err)
+		return
+	}
 	a.seed.note.Outdated = slices.DeleteFunc(a.seed.note.Outdated, func(each seedImage) bool {
-		if a.Latest == nil || a.reads(ctx, each) {
+		if named := a.Latest.SlotOf(each.VolID) != "" || len(snapshots[each.VolID]) > 0; named && a.sees(ctx, each) {
 			return false
 		}
 		users, err := otherUsers(ctx, a.Client, each)
@@ -201,12 +209,9 @@ func (a *vmApply) dropSeeds(ctx context.Context) {
 	})
 }
 
-// reads reports whether the guest may read an image: one that its drive names and that
-// is on its node. The same image on the node that it left is another file.
-func (a *vmApply) reads(ctx context.Context, held seedImage) bool {
-	if a.Latest.SlotOf(held.VolID) == "" {
-		return false
-	}
+// sees reports whether an image is on the guest's node. The same volume id on the node that
+// the guest left is another file.
+func (a *vmApply) sees(ctx context.Context, held seedImage) bool {
 	if held.Node == a.Latest.Node {
 		return true
 	}
