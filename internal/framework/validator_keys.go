@@ -22,17 +22,31 @@ func SSHKeys() validator.String {
 	}
 }
 
-// Certificates accepts a certificate with its chain, as [textfile.Certificates] reads it.
-func Certificates() validator.String {
-	return keyValidator{
-		want: "certificates in PEM form", check: readable(textfile.Certificates),
-		ifPrivate: "Give the certificates alone here, since this attribute is shown in plans and stored in the state. The key belongs in private_key_wo.",
-	}
+// NoPrivateKey refuses a text that contains a private key.
+func NoPrivateKey(remedy string) validator.String {
+	return keyValidator{want: "free of private keys", check: func(string) string { return "" }, ifPrivate: remedy}
 }
 
-// PrivateKey accepts a private key without a passphrase, as [textfile.PrivateKey] reads it.
-func PrivateKey() validator.String {
-	return keyValidator{want: "an unencrypted private key in PEM form", check: readable(textfile.PrivateKey)}
+// PrivateKey refuses PEM in which [textfile.PrivateKey] finds no usable key. Other text
+// passes, as the placeholders of tests with a mock provider have to.
+func PrivateKey() validator.String { return privateKeyValidator{} }
+
+type privateKeyValidator struct{}
+
+func (privateKeyValidator) Description(context.Context) string {
+	return "must be an unencrypted private key in PEM form"
+}
+
+func (v privateKeyValidator) MarkdownDescription(ctx context.Context) string {
+	return v.Description(ctx)
+}
+
+func (privateKeyValidator) ValidateString(_ context.Context, req validator.StringRequest, resp *validator.StringResponse) {
+	content := req.ConfigValue.ValueString()
+	if _, err := textfile.PrivateKey(content); err != nil && (textfile.HasPrivateKey(content) || strings.Contains(content, "-----BEGIN ")) {
+		// Not at the attribute, whose source lines the CLI would print.
+		resp.Diagnostics.AddError("Invalid private key", fmt.Sprintf("%s %v.", req.Path, err))
+	}
 }
 
 // AddPrivateKeyError refuses a private key in an attribute that is not secret. The error is
@@ -41,12 +55,12 @@ func AddPrivateKeyError(diags *diag.Diagnostics, at path.Path, remedy string) {
 	diags.AddError("Invalid "+at.String()+": this is a private key", remedy+" The value was not sent anywhere.")
 }
 
-// keyValidator checks key material, and never repeats it.
+// keyValidator checks public key material, and never repeats it.
 type keyValidator struct {
 	want string
 	// check returns the problem, as the rest of a sentence about the value, or "".
 	check func(content string) string
-	// ifPrivate is the remedy for a private key; "" where one is expected.
+	// ifPrivate is the remedy for a private key.
 	ifPrivate string
 }
 
@@ -59,28 +73,12 @@ func (v keyValidator) ValidateString(_ context.Context, req validator.StringRequ
 		return
 	}
 	content := req.ConfigValue.ValueString()
-	if v.ifPrivate != "" && textfile.HasPrivateKey(content) {
+	if textfile.HasPrivateKey(content) {
 		AddPrivateKeyError(&resp.Diagnostics, req.Path, v.ifPrivate)
 		return
 	}
-	problem := v.check(content)
-	if problem == "" {
-		return
-	}
-	detail := fmt.Sprintf("%s must be %s, but it %s.", req.Path, v.want, problem)
-	if v.ifPrivate == "" {
-		resp.Diagnostics.AddError("Invalid private key", detail) // Without its source lines.
-		return
-	}
-	resp.Diagnostics.AddAttributeError(req.Path, "Invalid value", detail)
-}
-
-func readable(read func(string) (string, error)) func(string) string {
-	return func(content string) string {
-		if _, err := read(content); err != nil {
-			return err.Error()
-		}
-		return ""
+	if problem := v.check(content); problem != "" {
+		resp.Diagnostics.AddAttributeError(req.Path, "Invalid value", fmt.Sprintf("%s must be %s, but it %s.", req.Path, v.want, problem))
 	}
 }
 
