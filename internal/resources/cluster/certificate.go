@@ -16,12 +16,15 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/framework/objects"
 	"terraform-provider-proxmox/internal/framework/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/textfile"
 )
 
 var certificate = objects.Kind{
@@ -43,10 +46,10 @@ var certificate = objects.Kind{
 			{
 				Name: "uploaded", Doc: "A certificate that you have.",
 				Settings: []settings.Setting{
-					{Name: "certificate", Source: settings.Local, Form: settings.Text{}, Doc: "The certificate in PEM, with the chain that leads to its authority. Required."},
+					{Name: "certificate", Source: settings.Local, Form: settings.Text{Validators: []validator.String{certificateAlone}}, Doc: "The certificate in PEM, with the chain that leads to its authority and without its key. Required."},
 					{
-						Name: "private_key_wo", Key: "key", Place: settings.Whole{}, Source: settings.Secret, Form: settings.Text{},
-						Doc: "Its private key in PEM, which is in no state and no plan. It is sent with a new resource and when `private_key_wo_version` changes.",
+						Name: "private_key_wo", Key: "key", Place: settings.Whole{}, Source: settings.Secret, Form: settings.Text{Validators: []validator.String{framework.PrivateKey()}},
+						Doc: "Its private key in PEM, without a passphrase, which is in no state and no plan. It is sent with a new resource and when `private_key_wo_version` changes.",
 					},
 					{Name: "private_key_wo_version", Source: settings.Local, Form: settings.Integer{}, Doc: "Another number has `private_key_wo` sent again: change it with a certificate that has a new key."},
 				},
@@ -68,6 +71,9 @@ var certificate = objects.Kind{
 		Arrange: arrangeCertificate,
 	},
 }
+
+var certificateAlone = framework.NoPrivateKey("Give the certificates alone here, since this attribute is shown in plans and stored in the state. " +
+	"A file with both can be given as private_key_wo.")
 
 var certificateDomain = settings.Group{Settings: []settings.Setting{
 	{Name: "domain", Place: settings.Prop{Name: "domain", Bare: true}, Source: settings.Required, Form: settings.Text{Fold: strings.ToLower}, Doc: "The domain."},
@@ -96,9 +102,15 @@ func arrangeCertificate(config, planned, held map[string]attr.Value) {
 	}
 }
 
+// canonicalChain is a chain as PVE reads it, however it was saved; "" for what the plan rejects.
+func canonicalChain(content string) string {
+	chain, _ := textfile.Certificates(content)
+	return chain
+}
+
 // fingerprintOf is that of the first certificate in a chain, "" where there is none.
 func fingerprintOf(chain string) string {
-	block, _ := pem.Decode([]byte(chain))
+	block, _ := pem.Decode([]byte(canonicalChain(chain)))
 	if block == nil {
 		return ""
 	}
@@ -117,11 +129,12 @@ func checkCertificate(ctx context.Context, c *objects.Change) {
 		return
 	}
 	at := path.Root("uploaded").AtName("certificate")
-	block, _ := pem.Decode([]byte(settings.TextOf(uploaded["certificate"])))
-	if block == nil {
-		c.Diags.AddAttributeError(at, "Not a certificate", "It has to begin with a certificate in PEM.")
+	chain, err := textfile.Certificates(settings.TextOf(uploaded["certificate"]))
+	if err != nil {
+		c.Diags.AddAttributeError(at, "Not a certificate", "uploaded.certificate "+err.Error()+".")
 		return
 	}
+	block, _ := pem.Decode([]byte(chain))
 	parsed, err := x509.ParseCertificate(block.Bytes)
 	if err != nil {
 		c.Diags.AddAttributeError(at, "Not a certificate", "The first block of its PEM cannot be read: "+err.Error()+".")
@@ -204,10 +217,14 @@ func writeCertificate(ctx context.Context, client *proxmox.Client, plan settings
 		_, err := client.Objects.Change(ctx, http.MethodPost, orderPath, names, url.Values{"force": {force}})
 		return err
 	}
-	chain := settings.TextOf(settings.Fields(plan.Values["uploaded"])["certificate"])
+	chain := canonicalChain(settings.TextOf(settings.Fields(plan.Values["uploaded"])["certificate"]))
 	upload := url.Values{"certificates": {chain}, "force": {force}, "restart": {"1"}}
 	if params.Has("key") {
-		upload.Set("key", params.Get("key"))
+		key, err := textfile.PrivateKey(params.Get("key"))
+		if err != nil {
+			return fmt.Errorf("private_key_wo %w", err)
+		}
+		upload.Set("key", key)
 	}
 	_, err := client.Objects.Change(ctx, http.MethodPost, customPath, names, upload)
 	if !apierrors.IsLostAnswer(err) {
