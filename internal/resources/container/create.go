@@ -9,6 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/framework/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/textfile"
 )
 
 // containerApply is the apply of a container.
@@ -66,7 +67,7 @@ func (a *containerApply) containerSpec(ctx context.Context, had map[string]strin
 	return lifecycle.ContainerSpec{
 		Node: node, Template: a.Plan.Text("template"), Settings: values, Pool: a.Pool(),
 		Name: name, Description: description, Source: sourceOf(a.Plan),
-		Password: settings.TextOf(a.Config.Values["password_wo"]), SSHKeys: settings.KeyList.Items(a.Plan.Values["ssh_keys"]),
+		Password: textfile.Decode(settings.TextOf(a.Config.Values["password_wo"])), SSHKeys: settings.KeyList.Items(a.Plan.Values["ssh_keys"]),
 		Privileged: !isUnprivileged(a.Plan), Progress: a.Progress(ctx),
 	}, nil
 }
