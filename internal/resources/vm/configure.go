@@ -15,18 +15,14 @@ import (
 	"terraform-provider-proxmox/internal/framework/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/textfile"
 )
 
 // configure brings the VM to its node, places the seed, brings volumes to their size and
 // storage, and writes the configuration: in this order, since a disk's size is part of
 // what is written.
 func (a *vmApply) configure(ctx context.Context) error {
-	if a.Moves() {
-		if err := a.leaveSeed(ctx); err != nil {
-			return err
-		}
-	}
-	config, err := a.Reach(ctx, a.landing())
+	config, err := a.reach(ctx)
 	if err != nil {
 		return err
 	}
@@ -288,7 +284,7 @@ func (a *vmApply) writePassword(update *proxmox.ConfigUpdate) {
 	changed := !settings.IsSame(given["password_wo_version"], settings.Fields(a.State.Values["cloud_init"])["password_wo_version"])
 	switch {
 	case settings.IsKnown(password) && (a.First || changed || !a.Applied.Has(here)):
-		update.Set["cipassword"] = settings.TextOf(password)
+		update.Set["cipassword"] = textfile.Decode(settings.TextOf(password))
 	case settings.IsNull(password) && a.Applied.Has(here):
 		update.Delete = append(update.Delete, "cipassword")
 	}
