@@ -108,6 +108,12 @@ type Kind struct {
 	// Verify checks an object that was created or updated, which is the Plan of its change and
 	// is in the state already; nil is no check.
 	Verify func(context.Context, *Change)
+	// Inspect adds warnings of an object that exists and cannot work. It runs in each refresh,
+	// with the State and no Plan; nil is no check.
+	Inspect func(context.Context, *Change)
+	// Reconcile corrects what was found by what is known of the object, where PVE's response can
+	// mean two things; nil leaves it.
+	Reconcile func(known settings.Document, found proxmox.Object)
 	// Deletion checks an object that is destroyed or replaced.
 	Deletion Deletion
 	// After ends each change, where PVE does nothing before it is told to; nil is none.
@@ -120,7 +126,9 @@ type Change struct {
 	// State is what there is, without values where the object is yet to be made; Plan what
 	// there will be, without values where it is to be deleted.
 	State, Plan settings.Document
-	Diags       *diag.Diagnostics
+	// Config is the configuration of a plan, which alone has the write-only values.
+	Config settings.Document
+	Diags  *diag.Diagnostics
 	// Deletes is set where the object of the State is destroyed or replaced.
 	Deletes bool
 
@@ -282,6 +290,10 @@ func (k *Kind) see(entry proxmox.Object) proxmox.Object {
 // read puts what PVE says of an object into its document; after an import with what PVE has
 // filled in by itself.
 func (k *Kind) read(d settings.Document, found proxmox.Object, imported bool, diags *diag.Diagnostics) settings.Document {
+	if k.Reconcile != nil {
+		found = maps.Clone(found)
+		k.Reconcile(d, found)
+	}
 	reader := settings.Reader{Values: found, Purpose: settings.Owning, Filled: imported}
 	if k.Sections != nil {
 		reader.Purpose = settings.Refreshing

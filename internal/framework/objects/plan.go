@@ -30,7 +30,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		return
 	}
 	r.Kind.Settings.CheckTexts(config, change.State, &resp.Diagnostics)
-	change.Plan = config.Clone()
+	change.Config, change.Plan = config, config.Clone()
 	planner := settings.Planner{Applied: r.Kind.owned(change.State)}
 	change.Plan.Put(planner.Object(&r.Kind.Settings, path.Empty(), config.Object(), change.State.Object()))
 	change.reapplies = r.planReapply(req, &change)

@@ -133,7 +133,11 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	default:
 		r.Data.Hold(r.Kind.called(state))
 		framework.DropPrivate(ctx, resp.Private, privateImported, &resp.Diagnostics)
-		r.Kind.read(state, found, imported, &resp.Diagnostics).Save(ctx, &resp.State.Raw, &resp.Diagnostics)
+		state = r.Kind.read(state, found, imported, &resp.Diagnostics)
+		state.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
+		if r.Kind.Inspect != nil {
+			r.Kind.Inspect(ctx, &Change{Client: client, State: state, Diags: &resp.Diagnostics, kind: r.Kind, found: found})
+		}
 	}
 }
 

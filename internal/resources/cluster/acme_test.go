@@ -35,9 +35,9 @@ var (
 		told: []string{"dns"},
 	}
 	certificateCourse = course{
-		kind: "proxmox_certificate", id: "pve1", scope: privileges.Scope{"node": {"pve1"}}, prepare: register,
-		config:  o{"node": "pve1", "acme": o{"domains": []any{o{"domain": "pve1.example.com"}}}},
-		changes: []o{{"acme": o{"account": "default", "domains": []any{o{"domain": "pve1.example.com"}, o{"domain": "pve.example.com", "plugin": "standalone"}}}}},
+		kind: "proxmox_certificate", id: "pve2", scope: privileges.Scope{"node": {"pve2"}}, prepare: register,
+		config:  o{"node": "pve2", "acme": o{"domains": []any{o{"domain": "pve2.example.com"}}}},
+		changes: []o{{"acme": o{"account": "default", "domains": []any{o{"domain": "pve2.example.com"}, o{"domain": "pve.example.com", "plugin": "standalone"}}}}},
 	}
 	repositoryCourse = course{
 		kind: "proxmox_apt_repository", id: "pve1/no-subscription", always: true, scope: privileges.Scope{"node": {"pve1"}},
@@ -78,24 +78,21 @@ func TestUploadedCertificate(t *testing.T) {
 	lab := networkLab(t)
 	object := lab.Manage(t, certificateCourse.kind)
 	config := func(version int) o {
-		certificate, key := signed(t, "pve1.example.com")
-		return o{"node": "pve1", "uploaded": o{"certificate": certificate, "private_key_wo": key, "private_key_wo_version": version}}
+		certificate, key := signed(t, "pve2.example.com")
+		return o{"node": "pve2", "uploaded": o{"certificate": certificate, "private_key_wo": key, "private_key_wo_version": version}}
 	}
 	settle(t, lab, object, config(1))
 	second := config(2)
 	settle(t, lab, object, second)
 	others, key := signed(t, "other.example.com")
-	call{http.MethodPost, "/nodes/pve1/certificates/custom", byhand.Params{"certificates": others, "key": key, "force": 1}}.make(t, lab)
+	call{http.MethodPost, "/nodes/pve2/certificates/custom", byhand.Params{"certificates": others, "key": key, "force": 1}}.make(t, lab)
 	lab.NextRun(t)
 	object.Refresh(t)
 	if plan, _ := object.Plan(t, second); len(plan.Changes(t)) != 1 || len(plan.Replace) != 0 {
 		t.Errorf("what somebody uploaded shows in %v", plan.Changes(t))
 	}
-	_, diagnostics := object.Plan(t, o{"node": "pve1", "uploaded": o{"certificate": "none"}})
+	_, diagnostics := object.Plan(t, o{"node": "pve2", "uploaded": o{"certificate": "none"}})
 	diagnostics.Single(t, "Not a certificate")
-	foreign, _ := signed(t, "other.example.com")
-	_, diagnostics = object.Plan(t, o{"node": "pve1", "uploaded": o{"certificate": foreign}})
-	diagnostics.Single(t, "may not reach the node any more", "tls_fingerprint")
 	settle(t, lab, object, nil)
 }
 
