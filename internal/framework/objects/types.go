@@ -12,6 +12,7 @@ import (
 
 	"terraform-provider-proxmox/internal/framework/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/textfile"
 )
 
 var _ resource.ResourceWithValidateConfig = (*Resource)(nil)
@@ -95,7 +96,7 @@ func addSecrets(params url.Values, g *settings.Group, config, held map[string]at
 		s := &g.Settings[i]
 		version := s.Name + "_version"
 		if s.Source == settings.Secret && !settings.IsNull(config[s.Name]) && (isNew || !settings.IsSame(config[version], held[version])) {
-			params.Set(s.Key, settings.TextOf(config[s.Name]))
+			params.Set(s.Key, textfile.Decode(settings.TextOf(config[s.Name])))
 		}
 	}
 	for _, sub := range g.Groups {
