@@ -183,7 +183,11 @@ func (c *comparison) list(at string, want, got []any) {
 
 func (c *comparison) inOrder(at string, want, got []any) {
 	if len(want) != len(got) {
-		c.differ(at, "%d elements, not %d: %s, not %s", len(got), len(want), describe(got), describe(want))
+		same := 0
+		for same < min(len(want), len(got)) && fmt.Sprint(want[same]) == fmt.Sprint(got[same]) {
+			same++
+		}
+		c.differ(at, "%d elements, not %d; from %d on: %s, not %s", len(got), len(want), same, describe(got[same:]), describe(want[same:]))
 		return
 	}
 	for i := range want {

@@ -152,7 +152,9 @@ func (cl *ctCloning) planMount(key, value string) error {
 
 func (cl *ctCloning) work(t *task, source *guest) error {
 	t.logf("creating a clone of container %d with ID %d", cl.vmid, cl.newid)
-	for _, key := range cl.mounts.mounts() {
+	var keys []string
+	t.lab.locked(func() { keys = t.lab.hashOrder(cl.mounts.mounts()) })
+	for _, key := range keys {
 		if err := cl.copyMount(t, key, parseMount(cl.mounts[key])); err != nil {
 			if errors.Is(err, errTaskLost) {
 				return err

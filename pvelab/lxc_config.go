@@ -50,6 +50,7 @@ func updateCT(c *call) (any, error) {
 			return err
 		}
 		g.adopt(draft)
+		g.settleTexts()
 		return c.lab.checkCTNICs(g)
 	})
 }
@@ -92,7 +93,7 @@ func (ch *ctChange) undo() {
 
 func (ch *ctChange) checkNames() error {
 	for _, key := range ch.revert {
-		if !ctOptionExists(key) {
+		if !ch.c.lab.ctOptionExists(key) {
 			return badParams(map[string]string{"revert": fmt.Sprintf("unknown option '%s'", key)})
 		}
 		if _, ok := ch.set[key]; ok {
@@ -101,7 +102,7 @@ func (ch *ctChange) checkNames() error {
 		}
 	}
 	for _, key := range ch.delete {
-		if !ctOptionExists(key) {
+		if !ch.c.lab.ctOptionExists(key) {
 			return badParams(map[string]string{"delete": fmt.Sprintf("unknown option '%s'", key)})
 		}
 		if _, ok := ch.set[key]; ok {
@@ -118,7 +119,7 @@ func (ch *ctChange) checkNames() error {
 
 var ctOptions = func() map[string]bool {
 	out := map[string]bool{}
-	for _, key := range words("arch cmode console cores cpulimit cpuunits debug description entrypoint env features hookscript " +
+	for _, key := range words("arch cmode console cores cpulimit cpuunits debug description features hookscript " +
 		"hostname lock memory nameserver onboot ostype parent protection searchdomain snaptime startup swap tags template " +
 		"timezone tty unprivileged") {
 		out[key] = true
@@ -126,7 +127,10 @@ var ctOptions = func() map[string]bool {
 	return out
 }()
 
-func ctOptionExists(key string) bool {
+func (l *Lab) ctOptionExists(key string) bool {
+	if key == "env" || key == "entrypoint" {
+		return l.has(ociImages)
+	}
 	return ctOptions[key] || isMount(key) || isNet(key) || unusedRE.MatchString(key) || deviceRE.MatchString(key)
 }
 

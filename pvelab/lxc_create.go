@@ -285,6 +285,7 @@ func (cr *ctCreation) finish(conf guestConfig) {
 	}
 	g := l.guests[cr.vmid]
 	g.conf = conf
+	g.settleTexts()
 	if root, err := l.volume(g.node, parseMount(conf["rootfs"]).volume()); err == nil {
 		root.unpacked = cr.template
 	}

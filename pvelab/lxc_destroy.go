@@ -63,8 +63,7 @@ func (d *ctDestruction) work(t *task) error {
 		}
 		t.lab.locked(func() {
 			if d.purge {
-				t.logf("purging CT %d from related configurations..", d.vmid)
-				t.lab.unbind(t.lab.guests[d.vmid], t.logf)
+				t.lab.purge(t.lab.guests[d.vmid], t.logf)
 			}
 			t.lab.removeGuestAccess(d.vmid)
 			t.lab.removeFirewall(d.vmid)
@@ -88,7 +87,7 @@ func (d *ctDestruction) free(log logger) error {
 		case name.vmid != g.vmid:
 			log("ignore deletion of '%s', CT %d isn't the owner!", volid, g.vmid)
 		default:
-			err = l.freeVolume(g.node, volid)
+			err = l.freeLogged(g.node, volid, log)
 		}
 		if err != nil {
 			return err

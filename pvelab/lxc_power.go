@@ -65,9 +65,15 @@ func (l *Lab) prepareCTStart(node string, vmid int) error {
 			return fail("Quotas are not supported by unprivileged containers.")
 		}
 	}
+	l.applyCTPending(g)
+	return l.checkCTHardware(g)
+}
+
+// applyCTPending makes the changes that wait, when a container stops and when it starts.
+func (l *Lab) applyCTPending(g *guest) {
 	ch := &ctChange{c: &call{lab: l}, g: g, errors: map[string]string{}}
 	ch.apply()
-	return l.checkCTHardware(g)
+	g.dropUsed()
 }
 
 // checkCTHardware fails where a volume or a bridge is missing on the node.
@@ -77,8 +83,12 @@ func (l *Lab) checkCTHardware(g *guest) error {
 		if m.kind() != "volume" {
 			continue
 		}
-		if _, err := l.volume(g.node, m.volume()); err != nil {
+		v, err := l.volume(g.node, m.volume())
+		if err != nil {
 			return err
+		}
+		if owner := l.guests[v.vmid]; owner != nil && owner.kind == kindQemu && v.unpacked == "" { // It has no file system.
+			return fail("startup for container '%d' failed", g.vmid)
 		}
 	}
 	for _, key := range sortedKeys(g.conf) {
@@ -132,7 +142,10 @@ func (t *task) endCT(node string, vmid int, after time.Duration) error {
 	if err := t.sleep(after); err != nil {
 		return err
 	}
-	t.lab.locked(func() { g.run = nil })
+	t.lab.locked(func() {
+		g.run = nil
+		t.lab.applyCTPending(g)
+	})
 	return nil
 }
 

@@ -36,6 +36,8 @@ func resizeMount(c *call) (any, error) {
 	}), nil
 }
 
+var lineForeignMount = perlLine{newer: "2386", older: "2205"}
+
 func (c *call) checkResize() (*mountChange, error) {
 	g, err := c.ct()
 	if err != nil {
@@ -61,7 +63,7 @@ func (c *call) checkResize() (*mountChange, error) {
 		return nil, err
 	}
 	if name.vmid != g.vmid {
-		return nil, fail("can't resize mount point owned by another container (%d)", name.vmid)
+		return nil, fail("can't resize mount point owned by another container (%d)%s", name.vmid, c.lab.perlLine("API2/LXC.pm", lineForeignMount))
 	}
 	if err := c.require("/storage/"+name.storageID, "Datastore.AllocateSpace"); err != nil {
 		return nil, err

@@ -1,8 +1,10 @@
 package pvelab
 
 import (
+	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"strings"
 )
 
@@ -85,10 +87,19 @@ func updateVMAsync(c *call) (any, error) {
 			if err := t.sleep(allocTime + c.importTime(ch.set)); err != nil {
 				return err
 			}
-			return t.step(func() error { return ch.apply(t.logf) })
+			return inWorker(t.step(func() error { return ch.apply(t.logf) }))
 		})
 	})
 	return upid, nil
+}
+
+// inWorker is an error as a task prints it: an exception has its status in front.
+func inWorker(err error) error {
+	var raised *apiError
+	if errors.As(err, &raised) && raised.status != http.StatusInternalServerError {
+		return fail("%d %s\n", raised.status, raised)
+	}
+	return err
 }
 
 // step runs part of a worker with the lab's lock held.

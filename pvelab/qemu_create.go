@@ -202,6 +202,7 @@ func (cr *creation) build(log logger) error {
 	}
 	l.fillNew(conf)
 	g.conf = conf
+	g.settleTexts()
 	if cr.pool != "" {
 		l.addToPool(cr.pool, cr.vmid)
 	}

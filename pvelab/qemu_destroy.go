@@ -52,7 +52,7 @@ func (d *destruction) work(t *task) error {
 		if err := t.sleep(stopTime); err != nil {
 			return err
 		}
-		return t.step(func() error { return d.finish(t.logf) })
+		return t.step(func() error { return d.finish(t) })
 	})
 }
 
@@ -86,18 +86,15 @@ func (l *Lab) checkBases(g *guest) error {
 	return nil
 }
 
-func (d *destruction) finish(log logger) error {
+func (d *destruction) finish(t *task) error {
 	l := d.c.lab
 	g, err := l.vmOn(d.c.node, d.vmid)
 	if err != nil {
 		return err
 	}
 	for _, volid := range g.volumes() {
-		if !l.owns(g, volid) {
-			continue
-		}
-		if err := l.freeVolume(g.node, volid); err != nil {
-			log("Could not remove disk '%s', check manually: %s", volid, err)
+		if err := d.free(t, g, volid); err != nil {
+			return err
 		}
 	}
 	if d.unreferenced {
@@ -106,10 +103,30 @@ func (d *destruction) finish(log logger) error {
 	l.removeGuestAccess(g.vmid)
 	l.removeFirewall(g.vmid)
 	if d.purge {
-		log("purging VM %d from related configurations..", g.vmid)
-		l.unbind(g, log)
+		l.purge(g, t.logf)
 	}
 	delete(l.guests, g.vmid)
+	return nil
+}
+
+// free removes a volume if it is the VM's own. The VM goes also where that fails, but
+// with 8.4 not where the storage was deleted.
+func (d *destruction) free(t *task, g *guest, volid string) error {
+	l, warn := t.lab, t.logf
+	if l.has(destroyWarnings) {
+		warn = t.warnf
+	}
+	name, err := l.parseVolume(volid)
+	switch {
+	case err != nil && !l.has(destroyWarnings):
+		return err
+	case err != nil:
+		warn("failed to get path and owner of volume '%s': %s", volid, err)
+	case name.vmid == g.vmid:
+		if err := l.freeLogged(g.node, volid, t.logf); err != nil {
+			warn("Could not remove disk '%s', check manually: %s", volid, err)
+		}
+	}
 	return nil
 }
 

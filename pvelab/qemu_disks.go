@@ -252,15 +252,20 @@ func (m *diskMaker) sourceDrive(src *volume, to *storage) (owner *guest, slot st
 // noSource is the failure of an import from a volume that is not there.
 func (m *diskMaker) noSource(volid string, err error) error {
 	name, perr := m.c.lab.parseVolume(volid)
-	if perr != nil || name.content != "import" {
+	if perr != nil {
 		return err
 	}
 	s, serr := m.c.lab.storage(m.g.node, name.storageID)
 	if serr != nil {
 		return serr
 	}
-	_, file, _ := volumeParts(volid)
-	return fail("failed to stat '%s/%s'", s.path, file)
+	if name.content == "import" {
+		return fail("failed to stat '%s'", s.pathOf(name))
+	}
+	if s.path != "" {
+		m.log("failed to stat '%s'", s.pathOf(name))
+	}
+	return fail("cannot import from '%s' - could not get size of %s", volid, volid)
 }
 
 func (m *diskMaker) existing(key string, d drive) error {

@@ -160,7 +160,10 @@ func (p *plugging) unplug(key string) error {
 		}
 		return fail("error on hot-unplugging device '%s' - still busy in guest?", key)
 	}
-	if index, ok := strings.CutPrefix(key, "scsi"); ok && p.g.conf["scsihw"] == "virtio-scsi-single" {
+	switch index, isSCSI := strings.CutPrefix(key, "scsi"); {
+	case isSCSI && p.g.conf["scsihw"] == "virtio-scsi-pci": // The controller stays.
+		return nil
+	case isSCSI && p.g.conf["scsihw"] == "virtio-scsi-single":
 		key = "virtioscsi" + index
 	}
 	return fail("error on hot-unplugging device '%s'", key)

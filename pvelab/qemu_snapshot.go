@@ -88,7 +88,7 @@ func snapshotUpdate(c *call) (any, error) {
 		if err != nil {
 			return err
 		}
-		snap.set("description", c.params.str("description"))
+		g.describeSnapshot(snap, c.params.str("description"))
 		return nil
 	})
 }
@@ -165,7 +165,7 @@ func (t *task) prepareSnapshot(g *guest, name, description string, memory bool) 
 	}
 	snap := g.conf.forSnapshot()
 	snap["snaptime"] = strconv.FormatInt(t.lab.clock.Now().Unix(), 10)
-	snap.set("description", description)
+	g.describeSnapshot(snap, description)
 	if memory && g.run != nil {
 		state, err := t.lab.allocState(g, name)
 		if err != nil {
@@ -336,6 +336,7 @@ func (l *Lab) rollBack(g *guest, name string) error {
 	}
 	l.rollBackVolumes(g, name)
 	g.conf, g.pending, g.pendingDelete = conf, guestConfig{}, map[string]bool{}
+	g.dropUsed()
 	return nil
 }
 

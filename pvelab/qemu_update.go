@@ -34,7 +34,7 @@ func (ch *configChange) apply(log logger) error {
 			modified["boot"] = true
 		}
 	}
-	for _, key := range sortedKeys(ch.set) {
+	for _, key := range ch.c.lab.hashOrder(sortedKeys(ch.set)) {
 		modified[key] = true
 		if value, ok := g.pending[key]; ok && value == ch.set[key] {
 			continue
@@ -48,12 +48,21 @@ func (ch *configChange) apply(log logger) error {
 			modified["boot"] = true
 		}
 	}
+	g.settleTexts()
 	g.dropUsed()
 	g.cleanupPending()
 	if !g.hasPending() {
 		return nil
 	}
 	return ch.c.carryOut(g, modified, log)
+}
+
+// hashOrder is an order that a Perl hash may give keys. What comes before a key that fails
+// stays pending.
+func (l *Lab) hashOrder(keys []string) []string {
+	place := func(key string) int { return slices.Index(append(slices.Clip(l.firstKeys), key), key) }
+	slices.SortStableFunc(keys, func(a, b string) int { return place(a) - place(b) })
+	return keys
 }
 
 // carryOut applies what waits: all of it to a stopped VM, to a running one what

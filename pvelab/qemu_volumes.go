@@ -158,7 +158,7 @@ func (m *moving) checkMove() (*guest, drive, error) {
 		text := fmt.Sprintf("storage '%s' does not support vm images", m.storage)
 		return nil, nil, badParams(map[string]string{"storage": text})
 	}
-	if m.removeSource && g.inSnapshot(d.file()) {
+	if m.removeSource && g.usesVolume(m.slot, d.file()) {
 		return nil, nil, fail("you can't move a disk with snapshots and delete the source")
 	}
 	return g, d, nil
@@ -310,7 +310,7 @@ func (m *moving) checkReassign() (from, to *guest, d drive, err error) {
 	switch {
 	case d.isPlainCDROM():
 		err = fail("CD drive contents can't be moved to another VM")
-	case from.inSnapshot(d.file()):
+	case from.usesVolume(m.slot, d.file()):
 		err = fail("Can't move disk used by a snapshot to another VM")
 	case !l.volumeHas("rename", d.file(), ""):
 		err = fail("Storage does not support moving of this disk to another VM")

@@ -66,12 +66,11 @@ func parseJobID(id string) (guest, number int) {
 	return guest, number
 }
 
-// showReplication shows a job. PVE takes the guest and the number out of the id,
-// and as it has made text of them they are sent so.
+// showReplication shows a job. PVE takes the guest and the number out of the id.
 func (l *Lab) showReplication(id string) map[string]any {
 	j := l.replications[id]
 	out := j.conf.show("disable", "rate")
-	out["id"], out["guest"], out["jobnum"] = id, strconv.Itoa(j.guest), strconv.Itoa(j.number)
+	out["id"], out["guest"], out["jobnum"] = id, j.guest, j.number
 	return out
 }
 
@@ -143,8 +142,12 @@ func replicationCreate(c *call) (any, error) {
 	case l.replicatesTo(vmid, target):
 		return nil, fail("replication job for guest '%d' to target '%s' already exists", vmid, target)
 	}
+	if err := c.params.lineFeeds(); err != nil {
+		return nil, err
+	}
 	conf := section{"source": g.node}
 	c.fill(conf, "id")
+	encodedComments.settle(conf, nil)
 	l.replications[id] = &replication{guest: vmid, number: jobNumber, conf: conf, duration: -1}
 	return nothing(c)
 }
@@ -241,10 +244,11 @@ func replicationUpdate(c *call) (any, error) {
 	if err := replicationOptions.checkRemoval(c.params.list("delete"), params{}); err != nil {
 		return nil, err
 	}
-	c.fill(j.conf, "id")
-	if j.conf["comment"] == "" {
-		delete(j.conf, "comment")
+	if err := c.params.lineFeeds(); err != nil {
+		return nil, err
 	}
+	c.fill(j.conf, "id")
+	encodedComments.settle(j.conf, nil)
 	return nothing(c)
 }
 

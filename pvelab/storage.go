@@ -17,6 +17,10 @@ type storageState struct {
 	remote remote
 	// appliances are PVE's list of container templates.
 	appliances []appliance
+	// lastStorages are the latest by id, deleted ones too.
+	lastStorages map[string]*storage
+	// firstKeys come first where PVE goes through a guest's options in the order of a hash.
+	firstKeys []string
 	// synchronous is set while a call works on volumes without a task.
 	synchronous bool
 }
@@ -37,6 +41,8 @@ type storage struct {
 	volumes map[string]map[string]*volume
 	// total and base are bytes per node: the size, and what is used by others.
 	total, base int64
+	// former is a deleted storage of this id, whose volumes are still where they were.
+	former *storage
 	// slow and timeouts are those of [Faults.SlowPool].
 	slow     bool
 	timeouts int
@@ -45,7 +51,9 @@ type storage struct {
 // baseUsed is what a new storage reports as used before it holds a volume.
 const baseUsed = 19314819072
 
-func (l *Lab) initStorage() { l.storages, l.remote = map[string]*storage{}, fetch }
+func (l *Lab) initStorage() {
+	l.storages, l.lastStorages, l.remote = map[string]*storage{}, map[string]*storage{}, fetch
+}
 
 // addStorage puts a storage into the configuration without checks.
 func (l *Lab) addStorage(id, kind string, total int64, config map[string]string) *storage {
@@ -53,8 +61,11 @@ func (l *Lab) addStorage(id, kind string, total int64, config map[string]string)
 		lab: l, id: id, kind: kind, config: config,
 		volumes: map[string]map[string]*volume{}, total: total, base: min(baseUsed, total/10),
 	}
+	if l.storages[id] == nil {
+		s.former = l.lastStorages[id]
+	}
 	s.refresh()
-	l.storages[id] = s
+	l.storages[id], l.lastStorages[id] = s, s
 	return s
 }
 
@@ -68,6 +79,21 @@ func (s *storage) refresh() {
 	s.contents = splitList(s.config["content"])
 	if len(s.contents) == 0 {
 		s.contents = p.usual
+	}
+	s.findVolumes()
+}
+
+// findVolumes takes over the volumes of a deleted storage that was in the same place.
+func (s *storage) findVolumes() {
+	differs := func(key string) bool { return s.config[key] != s.former.config[key] }
+	if s.former == nil || s.former.kind != s.kind || slices.ContainsFunc(words("path vgname pool server datastore"), differs) {
+		return
+	}
+	s.volumes, s.former = s.former.volumes, nil
+	for _, volumes := range s.volumes {
+		for _, v := range volumes {
+			v.storage = s
+		}
 	}
 }
 

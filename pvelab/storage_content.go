@@ -223,7 +223,7 @@ func contentDelete(c *call) (any, error) {
 		id = strconv.Itoa(name.vmid) + "@" + id
 	}
 	l, node := c.lab, c.node
-	upid := l.startTask(c, node, "imgdel", id, func(t *task) error { return l.removeVolume(t, node, name, volid) })
+	upid := l.startTask(c, node, "imgdel", id, func(t *task) error { return l.removeVolume(t, node, volid) })
 	if !c.params.has("delay") {
 		return upid, nil
 	}
@@ -239,19 +239,11 @@ func contentDelete(c *call) (any, error) {
 }
 
 // removeVolume is the worker of a deletion.
-func (l *Lab) removeVolume(t *task, node string, name volumeName, volid string) error {
+func (l *Lab) removeVolume(t *task, node, volid string) error {
 	if err := t.sleep(100 * time.Millisecond); err != nil {
 		return err
 	}
-	var err error
-	l.locked(func() {
-		s := l.storages[name.storageID]
-		if s != nil && s.path != "" && s.at(node)[volid] == nil {
-			t.logf("disk image '%s' does not exist", s.pathOf(name))
-		}
-		err = l.freeVolume(node, volid)
-	})
-	if err != nil {
+	if err := t.step(func() error { return l.freeLogged(node, volid, t.logf) }); err != nil {
 		return err
 	}
 	t.logf("Removed volume '%s'", volid)

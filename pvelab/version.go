@@ -64,6 +64,8 @@ const (
 	tpmFormats = feature(pve91)
 	// ctPreconditions: a container's migration has a check, as a VM's has.
 	ctPreconditions = feature(pve90)
+	// destroyWarnings: a volume that cannot be found or freed is a warning of the task.
+	destroyWarnings = feature(pve92)
 	// bareBooleans: a property string's default key takes "yes" and "on", too.
 	bareBooleans = feature(pve92)
 )

@@ -52,7 +52,7 @@ type volumeName struct {
 
 var (
 	volumeIDRE   = regexp.MustCompile(`^(?i:([a-z][a-z0-9\-_.]*[a-z0-9])):(.+)$`)
-	imageFileRE  = regexp.MustCompile(`^(vm|base|subvol)-(\d+)-[^/\s]+\.(raw|qcow2|vmdk|subvol)$`)
+	imageFileRE  = regexp.MustCompile(`^(base-)?[^/\s]+\.(raw|qcow2|vmdk|subvol)$`)
 	imageNameRE  = regexp.MustCompile(`^(\d+)/([^/\s]+)$`)
 	linkedNameRE = regexp.MustCompile(`^(\d+)/([^/\s]+)/(\d+)/([^/\s]+)$`)
 	fileNameREs  = map[string]*regexp.Regexp{
@@ -110,7 +110,7 @@ func (v *volumeName) parseImage(vmid, file string) error {
 	if m == nil {
 		return fail("unable to parse volume filename '%s'", file)
 	}
-	v.content, v.file, v.format, v.vmid, v.base = "images", file, m[3], number(vmid), m[1] == "base"
+	v.content, v.file, v.format, v.vmid, v.base = "images", file, m[2], number(vmid), m[1] != ""
 	return nil
 }
 
@@ -283,8 +283,8 @@ func (s *storage) imageName(vmid int, format, file string) (volumeName, error) {
 	if m == nil {
 		return volumeName{}, fail("unable to parse volume filename '%s'", file)
 	}
-	if m[3] != format {
-		return volumeName{}, fail("illegal name '%s' - wrong extension for format ('%s != '%s')", file, m[3], format)
+	if m[2] != format {
+		return volumeName{}, fail("illegal name '%s' - wrong extension for format ('%s != '%s')", file, m[2], format)
 	}
 	return s.parse(s.volumePath(vmid, file))
 }

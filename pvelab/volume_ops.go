@@ -33,6 +33,16 @@ func (l *Lab) freeVolume(node, volid string) error {
 	return nil
 }
 
+// freeLogged is freeVolume in a task, which tells of a file that is gone already.
+func (l *Lab) freeLogged(node, volid string, log logger) error {
+	if name, err := l.parseVolume(volid); err == nil {
+		if s := l.storages[name.storageID]; s.path != "" && s.at(node)[volid] == nil {
+			log("disk image '%s' does not exist", s.pathOf(name))
+		}
+	}
+	return l.freeVolume(node, volid)
+}
+
 // resizeVolume sets an image's size in bytes.
 func (l *Lab) resizeVolume(node, volid string, size int64) error {
 	v, err := l.volume(node, volid)

@@ -53,7 +53,7 @@ func TestParseVolume(t *testing.T) {
 	}
 	for volid, want := range map[string]string{
 		"local:big":              "unable to parse directory volume name 'big'",
-		"local:110/disk.raw":     "unable to parse volume filename 'disk.raw'",
+		"local:110/disk.img":     "unable to parse volume filename 'disk.img'",
 		"local:iso/x.txt":        "unable to parse directory volume name 'iso/x.txt'",
 		"thin:data":              "unable to parse lvm volume name 'data'",
 		"nope:1":                 "storage 'nope' does not exist",
@@ -114,7 +114,7 @@ func TestAllocRefusals(t *testing.T) {
 		"disk image '/var/lib/vz/images/1000/vm-1000-disk-0.raw' already exists": func() (*volume, error) {
 			return local.alloc("pve1", 1000, "raw", "vm-1000-disk-0.raw", 1)
 		},
-		"unable to parse volume filename 'disk.raw'": func() (*volume, error) { return local.alloc("pve1", 1000, "raw", "disk.raw", 1) },
+		"unable to parse volume filename 'disk'": func() (*volume, error) { return local.alloc("pve1", 1000, "raw", "disk", 1) },
 		"illegal name 'vm-1000-disk-1.raw' - wrong extension for format ('raw != 'qcow2')": func() (*volume, error) {
 			return local.alloc("pve1", 1000, "qcow2", "vm-1000-disk-1.raw", 1)
 		},
