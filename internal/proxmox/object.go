@@ -58,20 +58,6 @@ func (s *ObjectService) Read(ctx context.Context, path ObjectPath, names map[str
 	return objects(answer)
 }
 
-// List is [ObjectService.Read], read once for all who ask within the view's life. The
-// objects are shared: they are not to be changed.
-func (v *View) List(ctx context.Context, path ObjectPath, names map[string]string, query url.Values) ([]Object, error) {
-	route, _, err := path.route(names)
-	if err != nil {
-		return nil, err
-	}
-	key := viewKey[[]Object]{viewPlace{what: objectsRead, id: route.String() + "?" + query.Encode()}}
-	return shared(ctx, v, key, func(ctx context.Context) ([]Object, error) { return v.c.Objects.Read(ctx, path, names, query) })
-}
-
-// objectsRead is what the view calls lists of objects.
-const objectsRead = "objects"
-
 // Change makes, changes or deletes an object, and waits where PVE makes a task of it. What
 // PVE answers is returned, as for a new token's secret.
 func (s *ObjectService) Change(ctx context.Context, method string, path ObjectPath, names map[string]string, params url.Values) (Object, error) {

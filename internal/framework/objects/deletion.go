@@ -39,6 +39,9 @@ type Deletion struct {
 // deletion is given the old state, which may not say so.
 const privateAllowed = "deletion_allowed"
 
+// checks reports whether there is anything to check.
+func (d *Deletion) checks() bool { return d.Refuse != nil || d.Warn != nil || d.UsedBy != nil }
+
 // allows reports whether a document turns [Deletion.Refuse] off.
 func (d *Deletion) allows(object settings.Document) bool {
 	return settings.IsTrue(object.Values[d.AllowedBy])

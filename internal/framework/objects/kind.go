@@ -45,6 +45,9 @@ type Kind struct {
 	Query url.Values
 	// Brief lists tell too little, so that each object is read by itself.
 	Brief bool
+	// ByItem kinds may have thousands of objects, or a digest that the list lacks: only a refresh
+	// reads their list.
+	ByItem bool
 	// Parts are the objects in an entry of the list, as tokens are told with their users; nil
 	// is the entry itself.
 	Parts func(proxmox.Object) []proxmox.Object
@@ -101,6 +104,8 @@ type Kind struct {
 	Tasks []string
 	// Calls are those of a kind that PVE keeps unlike others; nil are the table's own.
 	Calls *Calls
+	// Adjust corrects the plan of an existing object where that takes the cluster; nil leaves it.
+	Adjust func(context.Context, *Change)
 	// Check finds what can be known to be wrong before an apply; nil finds nothing.
 	Check func(context.Context, *Change)
 	// Validate checks a configuration without the cluster; nil finds nothing.
@@ -170,6 +175,7 @@ var quoted = regexp.MustCompile(`\\\{\w+\\\}`)
 // parseID finds the identifying attributes in the id of an import.
 func (k *Kind) parseID(id string) (values map[string]string, ok bool) {
 	form := quoted.ReplaceAllString(regexp.QuoteMeta(k.ID), "(.+?)")
+	form = strings.Replace(form, "(.+?)!", "(.+)!", 1) // The id of a user may hold one, too.
 	found := regexp.MustCompile("^" + form + "$").FindStringSubmatch(id)
 	if found == nil {
 		return nil, false
@@ -208,16 +214,12 @@ func (k *Kind) find(ctx context.Context, client *proxmox.Client, d settings.Docu
 		found, there = k.among(all, names)
 		return found, there, err
 	}
-	if !k.Brief && k.List != "" {
-		read := client.Objects.Read
-		if refresh {
-			read = client.View.List
-		}
-		all, err := read(ctx, k.List, names, k.Query)
+	if !k.Brief && k.List != "" && (refresh || !k.ByItem) {
+		found, there, err = k.inList(ctx, client, names, refresh)
 		if err != nil && !apierrors.IsNotFound(err) {
 			return nil, false, err
 		}
-		if found, there = k.among(all, names); there || k.Facts || k.Item == k.List {
+		if there || k.Facts || k.Item == k.List {
 			return found, there, nil
 		}
 	}

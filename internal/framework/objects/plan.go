@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
@@ -33,6 +34,10 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	change.Config, change.Plan = config, config.Clone()
 	planner := settings.Planner{Applied: r.Kind.owned(change.State)}
 	change.Plan.Put(planner.Object(&r.Kind.Settings, path.Empty(), config.Object(), change.State.Object()))
+	if r.Kind.Adjust != nil && change.State.Exists() && r.Ready() {
+		change.Client = r.Client(change.Diags)
+		r.Kind.Adjust(ctx, &change)
+	}
 	change.reapplies = r.planReapply(req, &change)
 	change.Plan.Save(ctx, &resp.Plan.Raw, &resp.Diagnostics)
 	if change.State.Exists() {
@@ -74,9 +79,10 @@ func (r *Resource) check(ctx context.Context, change *Change) {
 	if !object.Exists() {
 		object = change.State
 	}
-	if !r.Kind.use(object).Check(ctx, change.Client, change.Diags) {
+	if !r.Kind.mayChange(ctx, change, object) {
 		return
 	}
+	r.Kind.checkVersions(ctx, change)
 	if r.Kind.Check != nil && !change.reapplies {
 		r.Kind.Check(ctx, change)
 	}
@@ -88,7 +94,7 @@ func (r *Resource) check(ctx context.Context, change *Change) {
 // checkForcedReplacement checks the deletion of an object that is tainted, or named by -replace
 // or replace_triggered_by. The CLI plans these without their state, so the object is read.
 func (r *Resource) checkForcedReplacement(ctx context.Context, change *Change) {
-	if r.Kind.IsAlways() || change.Client == nil || change.Diags.HasError() || r.Kind.id(change.Plan) == "" {
+	if !r.Kind.Deletion.checks() || change.Client == nil || change.Diags.HasError() || r.Kind.id(change.Plan) == "" {
 		return
 	}
 	found, there, _ := r.Kind.find(ctx, change.Client, change.Plan, true) // Delete reports an error, and checks again.
@@ -132,6 +138,22 @@ func (r *Resource) isKnown(ctx context.Context, change *Change) bool {
 	return false
 }
 
+// checkVersions refuses the settings that the cluster's version does not know.
+func (k *Kind) checkVersions(ctx context.Context, c *Change) {
+	if !c.Plan.Exists() {
+		return
+	}
+	k.Settings.EachIn(path.Empty(), c.Config.Object(), c.Plan.Object(), nil, func(s *settings.Setting, at path.Path, planned, _ attr.Value) {
+		if s.Since == "" || settings.IsKnown(planned) && s.Form.Print(planned) == "" {
+			return
+		}
+		if version, err := c.Client.Cluster.Version(ctx); err == nil && !s.KnownIn(version) {
+			c.Diags.AddAttributeError(at, "Attribute not supported by this version of Proxmox VE",
+				fmt.Sprintf("%s needs Proxmox VE %s or later, and this is %s. Remove it, or upgrade the cluster.", at, s.Since, version))
+		}
+	})
+}
+
 // checkNew refuses a new object whose name is taken. Where a resource of this run has it, that
 // may be this very one: the CLI plans what is tainted as if nothing were there, and says
 // nothing of it. The apply refuses what is still there.
@@ -139,14 +161,14 @@ func (r *Resource) checkNew(ctx context.Context, change *Change) {
 	if r.Kind.IsAlways() || change.Client == nil || change.Diags.HasError() || r.Kind.id(change.Plan) == "" {
 		return
 	}
-	_, there, err := r.Kind.find(ctx, change.Client, change.Plan, true)
+	there, err := r.Kind.isTaken(ctx, change.Client, change.Plan, true)
 	if there && !r.Data.IsHeld(r.Kind.called(change.Plan)) {
 		r.Kind.addExists(change.Diags, change.Plan)
 		return
 	}
 	if there {
-		change.Diags.AddAttributeWarning(path.Root(r.Kind.IDNames()[0]), fmt.Sprintf("The %s is there, and is made anew", r.Kind.called(change.Plan)),
-			"A resource has it already. Where that is this one, which is tainted, it is deleted first; `terraform untaint` keeps it. "+
+		change.Diags.AddAttributeWarning(path.Root(r.Kind.IDNames()[0]), "An existing "+r.Kind.Noun+" is planned to be created again",
+			"A resource has the "+r.Kind.called(change.Plan)+" already. Where that is this one, which is tainted, it is deleted first; `terraform untaint` keeps it. "+
 				"Where it is another address of the same, a moved block says so, and nothing is made anew.")
 		r.checkForcedReplacement(ctx, change)
 	}

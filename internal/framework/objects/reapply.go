@@ -32,6 +32,10 @@ func (r *Resource) planReapply(req resource.ModifyPlanRequest, change *Change) b
 // changeOrRestore changes an object, or creates it again where PVE has deleted it with a guest.
 func (r *Resource) changeOrRestore(ctx context.Context, client *proxmox.Client, config, plan, state settings.Document) error {
 	k := r.Kind
+	if k.Facts {
+		_, err := k.make(ctx, client, config, plan) // Stating it again does both.
+		return err
+	}
 	if k.Guests != nil && (r.IsReplaced(k.Guests(state)...) || !slices.Equal(k.Guests(state), k.Guests(plan))) {
 		_, there, err := k.find(ctx, client, plan, false)
 		if err != nil {

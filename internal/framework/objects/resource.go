@@ -65,7 +65,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	defer cancel()
 
 	action := "make " + r.Kind.called(plan)
-	_, there, err := r.Kind.find(ctx, client, plan, false)
+	there, err := r.Kind.isTaken(ctx, client, plan, false)
 	if there && !r.Kind.IsAlways() {
 		r.Kind.addExists(&resp.Diagnostics, plan)
 		return
@@ -190,7 +190,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	defer cancel()
 
 	action := "delete " + r.Kind.called(state)
-	found, there, err := r.Kind.find(client.Proving(ctx), client, state, false)
+	found, there, err := r.Kind.findToDelete(ctx, client, state)
 	if err == nil && !there {
 		err = r.Kind.after(ctx, client, state)
 	}
@@ -208,7 +208,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		return
 	}
 	err = r.Kind.remove(ctx, client, state)
-	if apierrors.IsLostAnswer(err) {
+	if apierrors.IsLostAnswer(err) || err != nil && r.Kind.Facts { // A fact may have gone with what it names.
 		unfinished := r.Kind.awaitTasks(ctx, client)
 		if unfinished == nil {
 			unfinished = r.Kind.after(ctx, client, state)

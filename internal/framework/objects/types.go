@@ -72,7 +72,7 @@ func (k *Kind) onlyType(d settings.Document, found proxmox.Object) {
 func replaced(g *settings.Group, at path.Path, types []string, planned, held map[string]attr.Value) path.Paths {
 	var paths path.Paths
 	for i := range g.Settings {
-		if s := &g.Settings[i]; s.Fixed && !settings.IsSame(planned[s.Name], held[s.Name]) {
+		if s := &g.Settings[i]; s.Fixed && !meansSame(s, planned[s.Name], held[s.Name]) {
 			paths = append(paths, at.AtName(s.Name))
 		}
 	}
@@ -89,19 +89,47 @@ func replaced(g *settings.Group, at path.Path, types []string, planned, held map
 	return paths
 }
 
-// addSecrets adds the write-only settings: all of a new object, and later those whose
-// version has changed.
-func addSecrets(params url.Values, g *settings.Group, config, held map[string]attr.Value, isNew bool) {
+// meansSame reports whether two values of a setting give the same object: to write out its default changes nothing.
+func meansSame(s *settings.Setting, a, b attr.Value) bool {
+	isDefault := func(value attr.Value) bool {
+		return settings.IsNull(value) || settings.IsKnown(value) && s.Source == settings.Configured && (s.IsAbsent(value) || s.Form.Print(value) == "")
+	}
+	return settings.IsSame(a, b) || isDefault(a) && isDefault(b)
+}
+
+// isFixed reports whether a key is an optional setting that no update may send. Only its default
+// can have been written out or left out, see [meansSame].
+func isFixed(g *settings.Group, key string) bool {
+	return slices.ContainsFunc(g.Settings, func(s settings.Setting) bool { return s.Key == key && s.Fixed && s.Absent != nil }) ||
+		slices.ContainsFunc(g.Groups, func(sub *settings.Group) bool { return isFixed(sub, key) })
+}
+
+// addSecrets adds the write-only settings: all of a new object, which was not found, and later
+// those whose version has changed, or whose names PVE does not have.
+func addSecrets(params url.Values, g *settings.Group, config, held map[string]attr.Value, found proxmox.Object) {
 	for i := range g.Settings {
 		s := &g.Settings[i]
-		version := s.Name + "_version"
-		if s.Source == settings.Secret && !settings.IsNull(config[s.Name]) && (isNew || !settings.IsSame(config[version], held[version])) {
-			params.Set(s.Key, textfile.Decode(settings.TextOf(config[s.Name])))
+		value, version := config[s.Name], s.Name+"_version"
+		if s.Source != settings.Secret || settings.IsNull(value) {
+			continue
+		}
+		due := found == nil || !settings.IsSame(config[version], held[version])
+		switch form := s.Form.(type) {
+		case settings.Text:
+			if due {
+				params.Set(s.Key, form.Stored.Encode(textfile.Decode(settings.TextOf(value))))
+			}
+		case settings.Pairs:
+			if lines := form.Print(value); lines == "" && found[s.Key] != "" {
+				params.Add("delete", s.Key)
+			} else if lines != "" && (due || !form.SameNames(value, found[s.Key])) {
+				params.Set(s.Key, lines)
+			}
 		}
 	}
 	for _, sub := range g.Groups {
 		if sub.Slots == nil {
-			addSecrets(params, sub, settings.Fields(config[sub.Name]), settings.Fields(held[sub.Name]), isNew)
+			addSecrets(params, sub, settings.Fields(config[sub.Name]), settings.Fields(held[sub.Name]), found)
 		}
 	}
 }

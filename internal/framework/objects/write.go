@@ -28,6 +28,9 @@ func (k *Kind) make(ctx context.Context, client *proxmox.Client, config, plan se
 	method, at := http.MethodPost, k.List
 	if k.Facts {
 		method = http.MethodPut
+		if err := k.noteFact(ctx, client, plan, true); err != nil {
+			return nil, err
+		}
 	}
 	if k.Made != "" {
 		at = k.Made
@@ -116,8 +119,10 @@ func (k *Kind) remove(ctx context.Context, client *proxmox.Client, state setting
 		return err
 	}
 	params.Set("delete", "1")
-	_, err = client.Objects.Change(ctx, http.MethodPut, k.Item, names, params)
-	return err
+	if _, err = client.Objects.Change(ctx, http.MethodPut, k.Item, names, params); err != nil {
+		return err
+	}
+	return k.noteFact(ctx, client, state, false)
 }
 
 func (k *Kind) after(ctx context.Context, client *proxmox.Client, object settings.Document) error {
@@ -138,16 +143,21 @@ func (k *Kind) params(ctx context.Context, client *proxmox.Client, at proxmox.Ob
 	}
 	update, params := w.Update(), url.Values{}
 	for key, value := range update.Set {
-		params.Set(key, value)
+		if found == nil || k.Calls != nil || !isFixed(&k.Settings, key) {
+			params.Set(key, value)
+		}
 	}
 	for _, key := range update.Delete {
+		if k.Calls == nil && isFixed(&k.Settings, key) {
+			continue
+		}
 		if k.Blank {
 			params.Set(key, k.defaultOf(key))
 		} else {
 			params.Add("delete", key)
 		}
 	}
-	addSecrets(params, &k.Settings, config.Values, state.Values, !state.Exists())
+	addSecrets(params, &k.Settings, config.Values, state.Values, found)
 	if len(params) == 0 {
 		return params, nil
 	}

@@ -132,6 +132,8 @@ func BytesOf(value attr.Value) codec.Size {
 type Text struct {
 	// Stored is how PVE stores it.
 	Stored Stored
+	// Formats are what PVE demands of it.
+	Formats []Format
 	// Fold brings a text into the form in which two are compared; nil when only
 	// the blanks around them make no difference.
 	Fold func(string) string
@@ -188,7 +190,7 @@ func (f Text) Same(a, b attr.Value) bool {
 
 // folded is the text as it is compared. PVE drops the blanks around a value.
 func (f Text) folded(value attr.Value) string {
-	text := f.Stored.Decode(TextOf(value))
+	text := f.Stored.comparable(TextOf(value))
 	if f.Fold != nil {
 		return f.Fold(text)
 	}
@@ -229,6 +231,8 @@ type ListSpelling struct {
 	Fold func(item string) string
 	// Stored is how PVE stores each item.
 	Stored Stored
+	// Formats are what PVE demands of each item.
+	Formats []Format
 }
 
 // Attribute is the schema of a setting of the form.
@@ -315,9 +319,9 @@ func (s ListSpelling) Items(value attr.Value) []string {
 	return items
 }
 
-// As returns the spelling for items that PVE stores in that way.
-func (s ListSpelling) As(stored Stored) ListSpelling {
-	s.Stored = stored
+// As returns the spelling for items that PVE stores in that way, and of which it demands these formats.
+func (s ListSpelling) As(stored Stored, formats ...Format) ListSpelling {
+	s.Stored, s.Formats = stored, formats
 	return s
 }
 
@@ -326,7 +330,7 @@ func (s ListSpelling) print(value attr.Value) string { return s.Stored.Encode(s.
 func (s ListSpelling) folded(value attr.Value) []string {
 	items := slices.Clone(s.Items(value))
 	for i := range items {
-		if items[i] = s.Stored.Decode(items[i]); s.Fold != nil {
+		if items[i] = s.Stored.comparable(items[i]); s.Fold != nil {
 			items[i] = s.Fold(items[i])
 		}
 	}

@@ -3,7 +3,7 @@ package settings
 import (
 	"errors"
 	"fmt"
-	"slices"
+	"net/url"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -34,8 +34,11 @@ const (
 	// Latin1 texts are in such a file too, but are shown to people. Text that Latin-1 can hold is
 	// sent unchanged, so that the web interface shows it; any other travels like [Bytes].
 	Latin1
-	// Percent texts are percent-decoded by PVE when it receives them, and returned decoded.
+	// Percent texts are percent-decoded by PVE when it receives them. It returns them decoded:
+	// pass them through [Stored.Encode] before they are read.
 	Percent
+	// Base64 texts are sent and returned in base64. One that is encoded already is sent as it is.
+	Base64
 )
 
 // Comment is how PVE stores the comment of a section in a configuration file.
@@ -46,6 +49,8 @@ func (s Stored) Encode(text string) string {
 	switch {
 	case s&Percent != 0:
 		return codec.PercentEncode(text)
+	case s&Base64 != 0:
+		return codec.ToBase64(text)
 	case s&Latin1 != 0 && codec.IsLatin1(text):
 		return text
 	case s&(Bytes|Latin1) != 0:
@@ -56,14 +61,23 @@ func (s Stored) Encode(text string) string {
 
 // Decode returns the text that a value in a response stands for.
 func (s Stored) Decode(value string) string {
-	if s&(Bytes|Latin1) == 0 {
-		return value
+	var text string
+	switch {
+	case s&Percent != 0:
+		text, _ = url.PathUnescape(value)
+	case s&Base64 != 0:
+		text, _ = codec.FromBase64(value)
+	default:
+		text = codec.FromBytes(value)
 	}
-	if text := codec.FromBytes(value); s&Bytes != 0 || !codec.IsLatin1(text) {
-		return text
+	if s.Encode(text) != value {
+		return value // It was not written in this way, or the row has no encoding.
 	}
-	return value
+	return text
 }
+
+// comparable returns one form for all texts that are sent alike.
+func (s Stored) comparable(text string) string { return s.Decode(s.Encode(text)) }
 
 // problem says why PVE cannot store a text; "" when it can.
 func (s Stored) problem(text string) string {
@@ -87,7 +101,7 @@ func (g *Group) CheckTexts(config, state Document, diags *diag.Diagnostics) {
 			return
 		}
 		if problem := s.textProblem(value); problem != "" {
-			diags.AddAttributeError(at, "Proxmox VE cannot store this text", fmt.Sprintf("%s %s.", at, problem))
+			diags.AddAttributeError(at, "Invalid value: Proxmox VE cannot store this text", fmt.Sprintf("%s %s.", at, problem))
 		}
 	})
 }
@@ -96,14 +110,17 @@ func (g *Group) CheckTexts(config, state Document, diags *diag.Diagnostics) {
 // quotes them: they may be secret.
 func (s *Setting) textProblem(value attr.Value) string {
 	var stored Stored
-	var texts []string
+	var formats []Format
+	// written are the texts as they are configured, sent as PVE gets them: an item may hold several.
+	var written, sent []string
 	switch form := s.Form.(type) {
 	case Text:
-		stored, texts = form.Stored, []string{TextOf(value)}
+		stored, formats, written = form.Stored, form.Formats, []string{TextOf(value)}
+		sent = written
 	case TextSet:
-		stored, texts = form.Spelling.Stored, ItemsOf(value)
+		stored, formats, written, sent = form.Spelling.Stored, form.Spelling.Formats, ItemsOf(value), form.Spelling.Items(value)
 	case TextList:
-		stored, texts = form.Spelling.Stored, ItemsOf(value)
+		stored, formats, written, sent = form.Spelling.Stored, form.Spelling.Formats, ItemsOf(value), form.Spelling.Items(value)
 	case Items:
 		return form.textProblem(value)
 	default:
@@ -113,8 +130,17 @@ func (s *Setting) textProblem(value attr.Value) string {
 	if printed == "" {
 		return ""
 	}
-	if i := slices.IndexFunc(texts, func(text string) bool { return stored.problem(text) != "" }); i >= 0 {
-		return stored.problem(texts[i])
+	for _, text := range written {
+		if problem := stored.problem(text); problem != "" {
+			return problem
+		}
+	}
+	for _, format := range formats {
+		for _, text := range sent {
+			if problem := format(stored.Encode(text)); problem != "" && text != "" {
+				return problem
+			}
+		}
 	}
 	if s.Place == nil {
 		return ""

@@ -38,6 +38,9 @@ type Setting struct {
 	// Kept settings keep their value when they are no longer configured, since
 	// PVE has no default for them, or they say how a device was made.
 	Kept bool
+	// OnlyIfSet settings of an object are not read, and so left alone, until they are configured
+	// or imported. A new attribute needs it where people may have set its value by hand.
+	OnlyIfSet bool
 	// Fixed settings cannot be changed once their device was made.
 	Fixed bool
 	// Root tells which values, as PVE writes them, PVE takes from root@pam alone,

@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"encoding/base64"
 	"fmt"
 	"strings"
 	"unicode"
@@ -72,4 +73,22 @@ func PercentEncode(text string) string {
 		}
 	}
 	return encoded.String()
+}
+
+// FromBase64 decodes a text that PVE stores in base64; ok is false where it could not use it.
+func FromBase64(value string) (text string, ok bool) {
+	raw, err := base64.StdEncoding.Strict().DecodeString(value)
+	if err != nil || !utf8.Valid(raw) || strings.ContainsAny(value, "\r\n") {
+		return "", false
+	}
+	return string(raw), true
+}
+
+// ToBase64 encodes a text, unless it is the base64 form of a readable text already.
+func ToBase64(text string) string {
+	decoded, is := FromBase64(text)
+	if is && !strings.ContainsFunc(decoded, func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) }) {
+		return text
+	}
+	return base64.StdEncoding.EncodeToString([]byte(text))
 }

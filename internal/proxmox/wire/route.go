@@ -98,6 +98,10 @@ func At(segments ...string) Route {
 // nor two dots lead anywhere else.
 var objectName = formOf("the name of an object", `[A-Za-z0-9_]([A-Za-z0-9_@!:+-]|\.[A-Za-z0-9_@!:+-])*`)
 
+// userID is whatever PVE takes as a user: without a slash, and with a realm, so that it is
+// neither empty nor dots alone. Percent signs are safe, since PVE unescapes a path once.
+var userID = formOf("the id of a user", `[^\s:/[:cntrl:]]+@[A-Za-z][A-Za-z0-9._-]+`)
+
 // Fill is the path that a template of PVE's schema makes, such as "/access/users/{userid}",
 // whose placeholders stand for single names.
 func Fill(template string, names map[string]string) Route {
@@ -106,9 +110,15 @@ func Fill(template string, names map[string]string) Route {
 		wanted := word
 		if key, open := strings.CutPrefix(segment, "{"); open {
 			segment, wanted = names[strings.TrimSuffix(key, "}")], objectName
+			if key == "userid}" {
+				wanted = userID
+			}
 		}
 		if !wanted.pattern.MatchString(segment) {
 			return Route{err: &SegmentError{What: wanted.what, Text: segment}}
+		}
+		if bytes, ok := codec.Latin1Bytes(segment); ok {
+			segment = bytes // PVE does not decode a path as UTF-8.
 		}
 		path.WriteString("/" + url.PathEscape(segment))
 	}

@@ -1,0 +1,79 @@
+package settings
+
+import (
+	"encoding/base64"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// Pairs is a map of texts that PVE stores in one line for each key: "name=KEY,value=BASE64".
+// Of secret pairs it returns the names alone.
+type Pairs struct{ Validators []validator.Map }
+
+// Attribute is the schema of a setting of the form.
+func (f Pairs) Attribute(doc string, m mode) schema.Attribute {
+	return schema.MapAttribute{
+		Required: m.required, Optional: m.optional, Computed: m.computed, WriteOnly: m.secret, Sensitive: m.secret,
+		MarkdownDescription: doc, ElementType: types.StringType, Validators: f.Validators,
+	}
+}
+
+// Typ is the type of the form's values.
+func (Pairs) Typ() attr.Type { return types.MapType{ElemType: types.StringType} }
+
+// Null is its absent value.
+func (Pairs) Null() attr.Value { return types.MapNull(types.StringType) }
+
+// Unknown is its value that is known after apply.
+func (Pairs) Unknown() attr.Value { return types.MapUnknown(types.StringType) }
+
+// Parse reads PVE's text. A value that is not base64 is read as empty, and so differs.
+func (Pairs) Parse(text string) (attr.Value, error) {
+	pairs := map[string]attr.Value{}
+	for line := range strings.Lines(text) {
+		props, err := codec.ParseProps(strings.TrimSpace(line))
+		if err != nil {
+			return nil, fmt.Errorf("read a name with its value: %w", err)
+		}
+		name, _ := props.Get("name")
+		encoded, _ := props.Get("value")
+		value, _ := codec.FromBase64(strings.Trim(encoded, `"`))
+		pairs[strings.Trim(name, `"`)] = types.StringValue(value)
+	}
+	return types.MapValueMust(types.StringType, pairs), nil
+}
+
+// Print writes PVE's text, sorted. Pairs with a null or an empty value are left out.
+func (Pairs) Print(value attr.Value) string {
+	pairs := Entries(value)
+	var lines []string
+	for _, name := range slices.Sorted(maps.Keys(pairs)) {
+		if text := TextOf(pairs[name]); text != "" {
+			lines = append(lines, "name="+name+",value="+base64.StdEncoding.EncodeToString([]byte(text)))
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
+// Same reports whether two values mean one thing.
+func (f Pairs) Same(a, b attr.Value) bool { return !hasUnknown(a) && !hasUnknown(b) && f.Print(a) == f.Print(b) }
+
+func hasUnknown(pairs attr.Value) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(Entries(pairs))), attr.Value.IsUnknown)
+}
+
+// SameNames reports whether PVE's text has the keys that a value would write.
+func (f Pairs) SameNames(value attr.Value, text string) bool {
+	wanted, _ := f.Parse(f.Print(value))
+	held, err := f.Parse(text)
+	return err == nil && maps.EqualFunc(Entries(wanted), Entries(held), func(_, _ attr.Value) bool { return true })
+}

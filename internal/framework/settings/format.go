@@ -1,0 +1,56 @@
+package settings
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"unicode/utf8"
+)
+
+// Format is a rule of PVE for a text as it is sent. It returns what is wrong as the end of a
+// sentence about the attribute, or "". Unlike a validator it is not applied to a blank text,
+// which sets nothing, nor to one that the state has already.
+type Format func(sent string) (problem string)
+
+// Matching accepts texts that match a pattern as a whole; want describes them.
+func Matching(pattern, want string) Format {
+	whole := regexp.MustCompile(`^(?:` + pattern + `)$`)
+	return Accepting(whole.MatchString, want)
+}
+
+// Accepting accepts the texts that a function does; want describes them.
+func Accepting(accepts func(string) bool, want string) Format {
+	return func(sent string) string {
+		if accepts(sent) {
+			return ""
+		}
+		return "must be " + want
+	}
+}
+
+// AtMost accepts texts up to a length.
+func AtMost(characters int) Format {
+	return func(sent string) string {
+		if length := utf8.RuneCountInString(sent); length > characters {
+			return fmt.Sprintf("is %d characters long as Proxmox VE stores it, and the limit is %d. Shorten it", length, characters)
+		}
+		return ""
+	}
+}
+
+// NoControl accepts texts without control characters, tabs included.
+var NoControl = Matching(`\P{Cc}*`, "free of tabs and other control characters")
+
+// calendarPart is the days of the week, a date, a time, or a word that stands for all three.
+var calendarPart = regexp.MustCompile(`^(?i:((mon|tue|wed|thu|fri|sat|sun)[a-z]*(\.\.|,|-)?)+[\d*/:,.~-]*|[\d*/:,.~-]+|utc|` +
+	`minutely|hourly|daily|weekly|monthly|yearly|annually|quarterly|semi-?annually)$`)
+
+// CalendarEvent accepts what is spelled like the schedule of a job.
+var CalendarEvent = Accepting(func(text string) bool {
+	for part := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ' ' }) {
+		if !calendarPart.MatchString(part) {
+			return false
+		}
+	}
+	return true
+}, `a calendar event such as "02:30", "*/15" or "mon..fri 22:00"`)
