@@ -201,10 +201,10 @@ func (s *firewallScope) stored(rule firewallEntry) firewallEntry {
 	return out
 }
 
-// storeComment keeps a comment as one line of the file can.
+// storeComment keeps a comment as one line of the file can. Perl takes "0" for none.
 func storeComment(e firewallEntry) {
 	e["comment"] = strings.TrimSpace(lineEndRE.ReplaceAllString(e["comment"], ""))
-	if e["comment"] == "" {
+	if e["comment"] == "" || e["comment"] == "0" {
 		delete(e, "comment")
 	}
 }
