@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/seeds"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -215,7 +216,10 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	name, same := state.Name.ValueString(), true
 	guest, err := lifecycle.Find(ctx, client, int(state.VMID.ValueInt64()), state.UID.ValueString())
 	if err == nil {
-		same, err = lifecycle.DeleteSnapshot(ctx, client, guest, name, state.is)
+		outdated := seeds.OnlyInSnapshot(ctx, client, guest, name, diags)
+		if same, err = lifecycle.DeleteSnapshot(ctx, client, guest, name, state.is); err == nil && same {
+			seeds.DeleteUnused(ctx, client, guest, outdated, diags)
+		}
 	}
 	switch {
 	case isLost(err):
