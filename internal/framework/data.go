@@ -35,6 +35,8 @@ type ProviderData struct {
 	Fences FenceRun
 	// Replacements are the guests that this run may replace.
 	Replacements Replacements
+	// Volumes are what this run has planned of volumes and their users.
+	Volumes VolumeRun
 
 	reuse reuse
 	// claims are the objects that this run was planned to make.
