@@ -161,7 +161,7 @@ func (r *Reader) own(s *Setting, slotKey string, prior attr.Value) attr.Value {
 		return prior
 	case IsKnown(prior) && r.means(s, prior, real):
 		return prior
-	case IsNull(prior) && s.Source == Configured && (IsKnown(real) && s.IsAbsent(real) || s.Kept && !r.Filled):
+	case IsNull(prior) && s.Source == Configured && (IsKnown(real) && s.IsAbsent(real) || (s.Kept || s.OnlyIfSet) && !r.Filled):
 		return s.Form.Null()
 	}
 	return real
