@@ -67,6 +67,8 @@ type Defaults struct {
 	Storage string
 	Bridge  string
 	Pool    string
+	// ReportInherited has guests report the settings that they do not configure, too.
+	ReportInherited bool
 }
 
 // Timeouts bound a resource's operations.
