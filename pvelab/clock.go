@@ -12,6 +12,8 @@ type Clock struct {
 	speed float64
 	mu    sync.Mutex
 	skew  time.Duration
+	// pinned is what Now returns, unless it is zero.
+	pinned time.Time
 	// thawed is closed when a frozen clock goes on, nil while it goes.
 	thawed chan struct{}
 }
@@ -22,7 +24,18 @@ func newClock(speed float64) *Clock { return &Clock{speed: speed} }
 func (c *Clock) Now() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if !c.pinned.IsZero() {
+		return c.pinned
+	}
 	return time.Now().Add(c.skew)
+}
+
+// Pin has Now return one time, so that files, snapshots and backups get a known time
+// stamp. Tasks go on, but no guest finishes booting. The zero time unpins the clock.
+func (c *Clock) Pin(at time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.pinned = at
 }
 
 // Skew has all answers show a time that is off by so much.
