@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -26,7 +27,8 @@ type Resource struct{ framework.ResourceBase }
 // New returns the resource.
 func New() resource.Resource { return &Resource{framework.ResourceBase{Name: "connection"}} }
 
-// ModifyPlan plans another look at a connection that is not ready.
+// ModifyPlan fills in the default of require_ready, and plans another check of a connection
+// that is not ready.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if req.Plan.Raw.IsNull() {
 		return
@@ -42,13 +44,18 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if !plan.Pool.Equal(state.Pool) {
 		r.warnPool(plan, &resp.Diagnostics)
 	}
-	if req.State.Raw.IsNull() {
-		return
+	// States hold the default as true or as null, and neither is a change: a default in the
+	// schema would plan an update of the null.
+	var configured types.Bool
+	resp.Diagnostics.Append(req.Config.GetAttribute(ctx, path.Root("require_ready"), &configured)...)
+	if configured.IsNull() && !plan.requiresReady() {
+		plan.RequireReady = types.BoolValue(true)
+		plan.forget()
 	}
 	if plan.requiresReady() && !state.Ready.ValueBool() {
 		plan.forget()
-		resp.Diagnostics.Append(resp.Plan.Set(ctx, &plan)...)
 	}
+	resp.Diagnostics.Append(resp.Plan.Set(ctx, &plan)...)
 }
 
 // warnPool warns of a pool that nobody uses.

@@ -82,8 +82,8 @@ func declared() map[string]schema.Attribute {
 			MarkdownDescription: "Ids that have to be VM templates, outside the provider's `vmid_range`.",
 		},
 		"require_ready": schema.BoolAttribute{
-			Optional:            true,
-			MarkdownDescription: "Whether an apply fails while something is not as declared (`true` unless set). `false` only reports.",
+			Optional: true, Computed: true, // ModifyPlan has the default.
+			MarkdownDescription: "Whether an apply fails while something is not as declared. Defaults to `true`; `false` only reports.",
 		},
 	}
 }
