@@ -142,6 +142,10 @@ bench: ## Measure calls, bytes and times beside a bare loop (VMS=100 for one num
 release-snapshot: ## Make a whole release in dist/, signed with a throwaway key, and publish nothing
 	scripts/release-snapshot.sh
 
+.PHONY: add-release
+add-release: ## Record a release for the test of releases (REV=v1.0.0; needs Terraform 1.14 or newer)
+	scripts/add-release.sh $(REV)
+
 .PHONY: clean
 clean: ## Remove what was built here
 	rm -rf bin dist

@@ -1,0 +1,134 @@
+package releases
+
+import (
+	"archive/zip"
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/cli"
+	"terraform-provider-proxmox/internal/statefile"
+)
+
+// markedRelease wrote sensitive marks on write-only attributes. Its states get the one-time
+// step of the upgrading guide.
+const markedRelease = "7bb6825"
+
+// volatile are the attributes whose values each lab draws anew: ACME orders a new certificate.
+var volatile = regexp.MustCompile(`^proxmox_certificate\.pve1\.fingerprint$`)
+
+// TestAccReleasedExamples plans the states of each release with their configurations
+// unchanged: they validate, lose no value when they are read and refreshed, and plan empty.
+func TestAccReleasedExamples(t *testing.T) {
+	t.Parallel()
+
+	eachRelease(t, func(t *testing.T, release string) {
+		for _, e := range load[[]example](t, release, examplesFile) {
+			t.Run(e.Name, func(t *testing.T) {
+				t.Parallel()
+				if testing.Short() && !strings.HasPrefix(e.Name, "configurations/") {
+					t.Skip("a short run plans only testdata/configurations")
+				}
+
+				_, workspace := e.open(t)
+				problems := upgradeProblems(t, workspace, release)
+				switch exception := exceptions[release+" "+e.Name]; {
+				case exception != "" && !strings.Contains(acctest.Unwrap(problems), exception):
+					t.Errorf("the example is an exception that should say %q, but it says:\n%s", exception, problems)
+				case exception == "" && problems != "":
+					t.Error(problems)
+				}
+			})
+		}
+	})
+}
+
+// upgradeProblems plans, and returns what a user who upgrades would object to.
+func upgradeProblems(t *testing.T, workspace *cli.Workspace, release string) string {
+	t.Helper()
+
+	state := readFile(t, filepath.Join(workspace.Dir(), "terraform.tfstate"))
+	changes, output, err := workspace.Plan(t.Context(), "-out=tfplan")
+	if changes && release == markedRelease {
+		unmarked, _, failed := statefile.RemoveStaleMarks(state, []byte(acctest.MustRun(t, workspace, "show", "-json", "tfplan")))
+		acctest.Must(t, failed)
+		writeFile(t, workspace.Dir(), "terraform.tfstate", unmarked)
+		changes, output, err = workspace.Plan(t.Context(), "-out=tfplan")
+	}
+	if err != nil {
+		return err.Error()
+	}
+
+	// A plan file holds the state as the provider has read it, and as it has refreshed it.
+	plan, err := zip.OpenReader(filepath.Join(workspace.Dir(), "tfplan"))
+	acctest.Must(t, err)
+	defer plan.Close()
+	read, err := fs.ReadFile(plan, "tfstate-prev")
+	acctest.Must(t, err)
+	refreshed, err := fs.ReadFile(plan, "tfstate")
+	acctest.Must(t, err)
+
+	var problems strings.Builder
+	recorded, afterRead, afterRefresh := valuesOf(t, state), valuesOf(t, read), valuesOf(t, refreshed)
+	for _, path := range slices.Sorted(maps.Keys(recorded)) {
+		switch {
+		case afterRead[path] != recorded[path]:
+			fmt.Fprintf(&problems, "reading the state changes %s from %s to %q\n", path, recorded[path], afterRead[path])
+		case afterRefresh[path] != recorded[path] && !volatile.MatchString(path):
+			fmt.Fprintf(&problems, "a refresh changes %s from %s to %q\n", path, recorded[path], afterRefresh[path])
+		}
+	}
+	if changes {
+		problems.WriteString("the plan is not empty:\n" + output)
+	}
+	return problems.String()
+}
+
+// valuesOf returns the values of a state's managed resources that are not null, by their paths.
+func valuesOf(t *testing.T, state []byte) map[string]string {
+	t.Helper()
+
+	var file struct {
+		Resources []struct {
+			Mode, Type, Name string
+			Instances        []struct {
+				Key        json.RawMessage `json:"index_key"`
+				Attributes json.RawMessage
+			}
+		}
+	}
+	acctest.Must(t, json.Unmarshal(state, &file))
+	values := map[string]string{}
+	for _, resource := range file.Resources {
+		for _, instance := range resource.Instances {
+			if resource.Mode == "managed" {
+				flatten(values, resource.Type+"."+resource.Name+string(instance.Key), instance.Attributes)
+			}
+		}
+	}
+	return values
+}
+
+func flatten(into map[string]string, path string, value json.RawMessage) {
+	var members map[string]json.RawMessage
+	var elements []json.RawMessage
+	switch {
+	case json.Unmarshal(value, &members) == nil:
+		for name, member := range members {
+			flatten(into, path+"."+name, member)
+		}
+	case json.Unmarshal(value, &elements) == nil:
+		for i, element := range elements {
+			flatten(into, fmt.Sprintf("%s.%d", path, i), element)
+		}
+	default:
+		into[path] = string(value)
+	}
+}

@@ -1,0 +1,107 @@
+package releases
+
+import (
+	"encoding/json"
+	"flag"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/cli"
+)
+
+var (
+	recordName   = flag.String("release", "", "the name under which TestRecordRelease records a release")
+	recordSource = flag.String("source", "", "the source tree of that release, with its provider built into bin/")
+)
+
+// TestRecordRelease is what `make add-release` runs.
+func TestRecordRelease(t *testing.T) {
+	if *recordName == "" {
+		t.Skip("run by `make add-release`")
+	}
+	workspace := releasedWorkspace(t)
+	if !workspace.HasActions(t.Context()) {
+		t.Fatal("recording needs Terraform 1.14 or newer as TF_CLI, which shows the schemas of actions")
+	}
+	example{Variables: json.RawMessage("{}")}.write(t, workspace, newLab(t, ""))
+	features := sourceFeatures(t, *recordSource)
+	features.addSchemas(t, []byte(acctest.MustRun(t, workspace, "providers", "schema", "-json")))
+
+	examples := append(readExamples(t, filepath.Join(*recordSource, "examples")), readExamples(t, "testdata")...)
+	t.Run("examples", func(t *testing.T) {
+		for i := range examples {
+			t.Run(examples[i].Name, func(t *testing.T) {
+				t.Parallel()
+				examples[i].record(t)
+			})
+		}
+	})
+	if t.Failed() {
+		t.Fatal("nothing was recorded: give the examples that failed what they need in fixtures_test.go")
+	}
+	save(t, *recordName, interfaceFile, features)
+	save(t, *recordName, examplesFile, slices.DeleteFunc(examples, func(each example) bool { return each.State == nil }))
+}
+
+// readExamples reads the configurations below a folder, except those that only import.
+func readExamples(t *testing.T, dir string) []example {
+	t.Helper()
+
+	var examples []example
+	acctest.Must(t, fs.WalkDir(os.DirFS(dir), ".", func(name string, _ fs.DirEntry, err error) error {
+		if strings.HasSuffix(name, ".tf") && !strings.Contains(name, "/import-") {
+			examples = append(examples, example{Name: name, Configuration: string(readFile(t, filepath.Join(dir, name)))})
+		}
+		return err
+	}))
+	return examples
+}
+
+func releasedWorkspace(t *testing.T) *cli.Workspace {
+	t.Helper()
+
+	workspace, err := cli.New(cli.Options{
+		Dir: t.TempDir(), CLI: os.Getenv("TF_CLI_PATH"), Source: acctest.Source, Env: []string{"TF_DISABLE_PLUGIN_TLS=1"},
+		Provider: filepath.Join(*recordSource, "bin", "terraform-provider-proxmox"),
+	})
+	acctest.Must(t, err)
+	return workspace
+}
+
+// record applies the example with the released provider.
+func (e *example) record(t *testing.T) {
+	t.Helper()
+
+	fixture := fixtureOf(t, e.Name)
+	e.Version, e.Provider, e.Variables = fixture.version, fixture.provider, fixture.variablesOf(t, *e)
+	e.Configuration = strings.NewReplacer(fixture.names...).Replace(e.Configuration)
+	target, workspace := newLab(t, e.Version), releasedWorkspace(t)
+	replay(t, target, fixture.requests)
+	acctest.Must(t, target.Lab.Clock().Sleep(t.Context(), bootTime))
+	recorder := startRecorder(t, target)
+	e.write(t, workspace, target)
+	if strings.HasPrefix(e.Name, "configurations/") {
+		if _, err := workspace.Run(t.Context(), "plan"); err != nil {
+			_, reason, _ := strings.Cut(err.Error(), "Error: ")
+			t.Skipf("this release does not accept the configuration: %.100s", reason)
+		}
+	}
+
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	e.Guests = guestsOf(t, target)
+	settle(t, target, e.Guests)
+	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-refresh-only") // The addresses of guests that have booted since.
+	e.Requests = pinRandomValues(t, target, append(fixture.requests, recorder.recorded(t)...))
+
+	state, err := os.ReadFile(filepath.Join(workspace.Dir(), "terraform.tfstate"))
+	if os.IsNotExist(err) {
+		state, err = []byte(`{"version": 4, "serial": 1}`), nil
+	}
+	acctest.Must(t, err)
+	e.State = state
+}

@@ -1,0 +1,147 @@
+package releases
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/pvelab"
+)
+
+const (
+	apiPrefix = "/api2/json"
+	formType  = "application/x-www-form-urlencoded"
+	labSpeed  = 500
+	// bootTime is more than a guest of the lab takes to have an agent and addresses.
+	bootTime = time.Minute
+)
+
+// request is an API request that changed something.
+type request struct {
+	Method string
+	// Path is below /api2/json, with the query.
+	Path string
+	// Form is the body, unless it is an Upload of a content Type.
+	Form   string `json:",omitempty"`
+	Type   string `json:",omitempty"`
+	Upload []byte `json:",omitempty"`
+	// Secret is what the lab generated for the response: a token's secret, or a lock's.
+	Secret string `json:",omitempty"`
+	// At is the time stamp of the file, snapshot or backup that it created. States tell by
+	// it whether that is still the same one.
+	At time.Time `json:",omitzero"`
+}
+
+func newLab(t *testing.T, version string) *acctest.Target {
+	t.Helper()
+	return acctest.OnlyLab(t, "recorded requests are replayed", pvelab.Options{Version: version, Speed: labSpeed})
+}
+
+func labTransport(t *testing.T, target *acctest.Target) *http.Transport {
+	t.Helper()
+
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(target.Lab.CAPEM())
+	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, IdleConnTimeout: 2 * time.Second}
+	t.Cleanup(transport.CloseIdleConnections)
+	return transport
+}
+
+// replay sends requests one by one and waits for their tasks. It returns pairs of a
+// recorded secret and the one that this lab generated instead.
+func replay(t *testing.T, target *acctest.Target, requests []request) (renamed []string) {
+	t.Helper()
+
+	client := &http.Client{Transport: labTransport(t, target)}
+	for _, each := range requests {
+		rename := strings.NewReplacer(renamed...).Replace
+		body := append([]byte(rename(each.Form)), each.Upload...)
+		sent, err := http.NewRequestWithContext(t.Context(), each.Method, target.Direct+apiPrefix+rename(each.Path), bytes.NewReader(body))
+		acctest.Must(t, err)
+		target.Lab.Clock().Pin(each.At)
+		signAsRoot(t, target, sent)
+		sent.Header.Set("Content-Type", cmp.Or(each.Type, formType))
+		response, err := client.Do(sent)
+		acctest.Must(t, err)
+		content, err := io.ReadAll(response.Body)
+		acctest.Must(t, cmp.Or(err, response.Body.Close()))
+		if response.StatusCode != http.StatusOK {
+			t.Fatalf("the lab rejects %s %s %s: %s %s", each.Method, each.Path, each.Form, response.Status, content)
+		}
+		task, secret := generated(content)
+		if task != "" {
+			if err := target.Hand.Wait(t.Context(), task); err != nil {
+				t.Fatalf("the task of %s %s %s failed: %v", each.Method, each.Path, each.Form, err)
+			}
+		}
+		target.Lab.Clock().Pin(time.Time{})
+		if each.Secret != "" {
+			renamed = append(renamed, each.Secret, secret)
+		}
+	}
+	return renamed
+}
+
+// signAsRoot signs a request with a new ticket of root@pam, who may do what no token may.
+func signAsRoot(t *testing.T, target *acctest.Target, sent *http.Request) {
+	t.Helper()
+
+	data, err := target.Lab.Do(http.MethodPost, "/access/ticket", map[string]string{"username": "root@pam", "password": target.Lab.RootPassword()})
+	acctest.Must(t, err)
+	login := data.(map[string]any)
+	sent.Header.Set("Cookie", "PVEAuthCookie="+url.QueryEscape(login["ticket"].(string)))
+	sent.Header.Set("CSRFPreventionToken", login["CSRFPreventionToken"].(string))
+}
+
+// generated returns the task id or the secret in a response.
+func generated(response []byte) (task, secret string) {
+	var token struct{ Data struct{ Value string } }
+	if json.Unmarshal(response, &token) == nil {
+		return "", token.Data.Value
+	}
+	var text struct{ Data string }
+	if json.Unmarshal(response, &text) == nil && strings.HasPrefix(text.Data, "UPID:") {
+		return text.Data, ""
+	}
+	return "", text.Data
+}
+
+// settle waits until the HA manager has put the guests where they were, and they have booted.
+func settle(t *testing.T, target *acctest.Target, want map[int]string) {
+	t.Helper()
+
+	for begun := time.Now(); !maps.Equal(guestsOf(t, target), want); time.Sleep(byhand.Pause(begun)) {
+		if time.Since(begun) > time.Minute {
+			t.Fatalf("the lab has the guests %v, recorded were %v", guestsOf(t, target), want)
+		}
+	}
+	for _, state := range want {
+		if strings.HasSuffix(state, " running") {
+			acctest.Must(t, target.Lab.Clock().Sleep(t.Context(), bootTime))
+			return
+		}
+	}
+}
+
+func guestsOf(t *testing.T, target *acctest.Target) map[int]string {
+	t.Helper()
+
+	guests, err := target.Hand.LiveGuests(t.Context())
+	acctest.Must(t, err)
+	states := map[int]string{}
+	for _, guest := range guests {
+		states[guest.VMID] = guest.Node + " " + guest.Status
+	}
+	return states
+}

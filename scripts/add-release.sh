@@ -1,0 +1,20 @@
+#!/bin/sh
+# Records a released tag or commit in internal/releases/testdata: builds its provider, and
+# applies its examples to the lab of this tree. Recording a release again replaces it.
+set -eu
+cd "$(dirname -- "$0")/.."
+
+rev=${1:-}
+if ! git rev-parse --quiet --verify "$rev^{commit}" >/dev/null || [ "$rev" != "${rev##*/}" ]; then
+	echo "Name the release's tag or commit: make add-release REV=v1.0.0" >&2
+	exit 1
+fi
+
+source=$(mktemp -d)
+trap 'rm -rf "$source"' EXIT
+git archive "$rev" | tar -x -C "$source"
+(cd "$source" && go build -buildvcs=false -o bin/ .)
+
+TF_ACC=1 PROXMOX_ENDPOINT='' scripts/with-cli.sh go test -count=1 -timeout 30m -parallel 4 ./internal/releases \
+	-run '^TestRecordRelease$' -release "$rev" -source "$source"
+echo "Recorded in internal/releases/testdata/$rev."
