@@ -2,6 +2,7 @@ package proxmox
 
 import (
 	"context"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -24,14 +25,26 @@ type Migration struct {
 		// UnavailableResources are devices whose resource mappings lack the node.
 		UnavailableResources []string `json:"unavailable-resources"`
 	} `json:"not_allowed_nodes"`
-	LocalDisks []struct {
-		VolID string     `json:"volid"`
-		CDROM codec.Bool `json:"cdrom"`
-	} `json:"local_disks"`
+	LocalDisks []LocalDisk `json:"local_disks"`
 	// LocalResources are devices of the node itself that the VM has, those of
 	// resource mappings among them. MappedResources bind a VM that runs alone.
 	LocalResources  []string `json:"local_resources"`
 	MappedResources []string `json:"mapped-resources"`
+}
+
+// LocalDisk is a volume or an ISO image of a VM on a storage that is not shared.
+type LocalDisk struct {
+	VolID     string     `json:"volid"`
+	CDROM     codec.Bool `json:"cdrom"`
+	VMState   codec.Bool `json:"is_vmstate"`
+	Replicate codec.Bool `json:"replicate"`
+	// Snapshots are those that refer to it, by name.
+	Snapshots map[string]codec.Bool `json:"referenced_in_snapshot"`
+}
+
+// SnapshotNames lists the snapshots that refer to the volume for a message, "" for none.
+func (d LocalDisk) SnapshotNames() string {
+	return strings.Join(slices.Sorted(maps.Keys(d.Snapshots)), ", ")
 }
 
 // CheckMigration asks whether a VM could move. It needs VM.Migrate, and the

@@ -45,6 +45,8 @@ type Draft struct {
 	// sameTags is set where the configured tags differ from the guest's only in a case
 	// that the cluster does not keep.
 	sameTags bool
+	// offline are the nodes that the guest is configured for and cannot migrate to.
+	offline []string
 }
 
 // BeginPlan begins with what is configured and what there is. The draft is nil after an
@@ -75,6 +77,7 @@ func (r *Resource) BeginPlan(ctx context.Context, req resource.ModifyPlanRequest
 	}
 	r.trackReplacement(ctx, d, req, resp)
 	d.sameTags = sameTags(ctx, d.Client, d.Config.Values[tagsName], d.State.Values[tagsName])
+	d.findOfflineNodes(ctx)
 	return ctx, d, cancel
 }
 

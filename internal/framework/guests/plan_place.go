@@ -2,8 +2,10 @@ package guests
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -29,10 +31,46 @@ func (d *Draft) planNode() {
 	case d.Creates():
 		d.Plan.Values["node"] = types.StringUnknown()
 	case settings.IsNull(config) && len(allowed) == 0, slices.Contains(allowed, settings.TextOf(state)), d.Config.Values["allowed_nodes"].IsUnknown(), config.IsUnknown():
-	case settings.IsNull(config):
-		d.Plan.Values["node"] = types.StringValue(slices.Min(allowed))
 	default:
-		d.Plan.Values["node"] = config
+		d.planMigration()
+	}
+}
+
+// migrationTargets are the nodes that an existing guest would migrate to, best first.
+func (d *Draft) migrationTargets() []string {
+	node, allowed := d.Config.Text("node"), d.Config.List("allowed_nodes")
+	switch current := d.State.Text("node"); {
+	case d.Creates() || node == current || slices.Contains(allowed, current):
+		return nil
+	case node != "":
+		return []string{node}
+	}
+	return allowed
+}
+
+// findOfflineNodes notes which of the nodes that the guest would migrate to are offline.
+func (d *Draft) findOfflineNodes(ctx context.Context) {
+	if d.Client == nil || len(d.migrationTargets()) == 0 {
+		return
+	}
+	nodes, _ := d.Client.View.Nodes(ctx) // The check of the migration reports an error.
+	for _, node := range nodes {
+		if !node.Online() {
+			d.offline = append(d.offline, node.Node)
+		}
+	}
+}
+
+// planMigration plans the node that the guest migrates to. While that is offline the guest stays,
+// as after an HA failover: an error here would block every other change, and a destroy.
+func (d *Draft) planMigration() {
+	targets := d.migrationTargets()
+	if i := slices.IndexFunc(targets, func(node string) bool { return !slices.Contains(d.offline, node) }); i >= 0 {
+		d.Plan.Values["node"] = types.StringValue(targets[i])
+	} else if len(targets) > 0 {
+		d.Diags.AddAttributeWarning(settings.At("node"), "A guest is not migrated, because its node is offline",
+			fmt.Sprintf("%s stays on %s until %s is online again. To let it stay there for good, add %[2]s to allowed_nodes.",
+				d.Kind.Describe(d.State), d.State.Text("node"), strings.Join(targets, " or ")))
 	}
 }
 

@@ -77,7 +77,6 @@ var unrecorded = []string{
 	`: Interrupted system call`,
 	`command socket: (Connection reset by peer|Broken pipe)`,
 	`short read on command socket`,
-	`disk is already at specified size`,
 	`(?i)VM \d+ (qmp|qga) command 'guest-[^']*' failed - `,
 	`(?i)unable to connect to VM \d+ qga socket`,
 	`no sdn vnet ID specified`,

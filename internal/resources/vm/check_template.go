@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -30,12 +31,24 @@ func (d *vmDraft) checkTemplate(ctx context.Context, c *guests.Checker) {
 	c.PlaceClone(template.Node)
 	d.checkInherited(template)
 	d.checkLinked(template)
+	d.checkPassthrough(c, template)
 	switch {
 	case c.Node == "" || c.Node == template.Node:
 	case framework.CheckNode(ctx, c.Client, c.Node, settings.At("node"), d.Diags):
 		d.checkElsewhere(ctx, c, template)
 	default:
 		c.Node = "" // Nothing else can be asked of it.
+	}
+}
+
+// checkPassthrough rejects a template with a PCI or USB device of its node, which only root@pam may
+// clone.
+func (d *vmDraft) checkPassthrough(c *guests.Checker, template *proxmox.GuestConfig) {
+	for _, slot := range slices.Sorted(maps.Keys(template.Current)) {
+		if isPassthrough(slot, template.Get(slot)) && !c.Client.IsRoot() {
+			d.Diags.AddAttributeError(settings.At("template"), fmt.Sprintf("Only root@pam can clone template %d: it has a device of its node", template.VMID),
+				fmt.Sprintf("It has %s: %s. Give the template that device through a resource mapping, or log in as root@pam with its password.", slot, template.Get(slot)))
+		}
 	}
 }
 
@@ -49,6 +62,7 @@ func (d *vmDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 		return
 	}
 	d.checkInherited(backup)
+	d.checkBackupDrives(backup)
 	var lacking []string
 	for slot, disk := range d.Elements("disks") {
 		_, held := backup.Disks()[slot]

@@ -72,14 +72,18 @@ func findWay(ctx context.Context, client *proxmox.Client, template *proxmox.Gues
 func deviceOfNode(template *proxmox.GuestConfig) string {
 	for _, slot := range slices.Sorted(maps.Keys(template.Current)) {
 		value := template.Get(slot)
-		host, _ := settings.Prop{Name: "host", Bare: true}.Get(value)
 		switch {
-		case slot == "ivshmem", parallelGroup.Has(slot), serialGroup.Has(slot) && value != serialSocket,
-			pciGroup.Has(slot) && host != "", usbGroup.Has(slot) && host != "" && !strings.EqualFold(host, "spice"):
+		case slot == "ivshmem", parallelGroup.Has(slot), serialGroup.Has(slot) && value != serialSocket, isPassthrough(slot, value):
 			return slot
 		}
 	}
 	return ""
+}
+
+// isPassthrough reports whether a slot holds a PCI or USB device by its address on the node.
+func isPassthrough(slot, value string) bool {
+	host, _ := settings.Prop{Name: "host", Bare: true}.Get(value)
+	return host != "" && (pciGroup.Has(slot) || usbGroup.Has(slot) && !strings.EqualFold(host, "spice"))
 }
 
 // checkCopy says why PVE would not bring one of a template's drives to another node, and

@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/framework/guests"
 	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -64,24 +65,14 @@ func (d *vmDraft) usesOfNew() []framework.Use {
 		uses = append(uses, framework.Use{Capability: "vm.hardware", Action: "set the new VM's SCSI controller"})
 	}
 	for _, image := range d.freshImages() {
-		storage, name, _ := codec.SplitVolID(image)
+		storage, _, _ := codec.SplitVolID(image)
 		use := framework.Use{Capability: "vm.import", Action: "make a disk from " + image, Scope: privileges.Scope{"import": {storage}}}
-		if owner := ownerOf(name); owner != 0 {
+		if owner := codec.VolumeOwner(image); owner != 0 {
 			use.Capability, use.Scope = "vm.copy-disk", privileges.Scope{"source": {strconv.Itoa(owner)}}
 		}
 		uses = append(uses, use)
 	}
 	return uses
-}
-
-// ownerOf is the guest that a volume belongs to by its name, 0 for none.
-func ownerOf(name string) int {
-	found := ownedVolume.FindStringSubmatch(name)
-	if found == nil {
-		return 0
-	}
-	owner, _ := strconv.Atoi(found[1])
-	return owner
 }
 
 // checkImports checks that images are where the VM is to be, and no larger than the disk
@@ -97,18 +88,25 @@ func (d *vmDraft) checkImports(ctx context.Context, c *guests.Checker) {
 
 func (d *vmDraft) checkImport(ctx context.Context, c *guests.Checker, at path.Path, slot, image string, size attr.Value) {
 	here := at.AtName("import_from")
-	storage, name, err := codec.SplitVolID(image)
+	storage, _, err := codec.SplitVolID(image)
 	if err != nil {
 		framework.AddAttributeError(d.Diags, here, "use the image "+image, err)
 		return
 	}
 	var found proxmox.NodeStorage
-	copies := ownerOf(name) != 0
-	if !copies {
-		var ok bool
-		if found, ok = d.findStorage(ctx, c, storage, "import", here); !ok {
-			return
-		}
+	var ok bool
+	copies := codec.VolumeOwner(image) != 0
+	if copies {
+		ok = d.checkOwnerOfSource(ctx, c, here, image)
+	} else {
+		found, ok = d.findStorage(ctx, c, storage, "import", here)
+	}
+	if !ok {
+		return
+	}
+	if archive, _, inArchive := strings.Cut(image, ".ova/"); inArchive {
+		d.checkOVA(ctx, c, here, archive+".ova", found)
+		return
 	}
 	volume, exists, err := c.Client.View.Importable(ctx, c.Node, image)
 	switch {
@@ -119,6 +117,33 @@ func (d *vmDraft) checkImport(ctx context.Context, c *guests.Checker, at path.Pa
 		d.refuseAbsent(here, image, c.Node, bool(found.Shared))
 	case volume.Size > 0:
 		d.checkGrowth(at, slot, size, codec.Size(volume.Size), "of the image is")
+	}
+}
+
+// checkOwnerOfSource checks the VM whose disk is copied, and reports whether it may be.
+func (d *vmDraft) checkOwnerOfSource(ctx context.Context, c *guests.Checker, at path.Path, volid string) bool {
+	interrupts, err := lifecycle.CheckImportSource(ctx, c.Client, c.Node, volid)
+	framework.AddAttributeError(d.Diags, at, "import a disk", err)
+	if interrupts {
+		d.Diags.AddAttributeWarning(at, "Copying a disk interrupts the running VM that owns it",
+			fmt.Sprintf("VM %d cannot be stopped, changed or backed up while %s is copied. At the end Proxmox VE freezes its file systems, "+
+				"or suspends and resumes it, even if it was paused. Stop it first to avoid that.", codec.VolumeOwner(volid), volid))
+	}
+	return err == nil
+}
+
+// checkOVA checks the OVA that a disk is extracted from. Storages list the archive, not its disks.
+func (d *vmDraft) checkOVA(ctx context.Context, c *guests.Checker, at path.Path, archive string, storage proxmox.NodeStorage) {
+	_, exists, err := c.Client.View.File(ctx, c.Node, archive)
+	_, planned := c.Client.View.PlannedFile(c.Node, archive)
+	switch {
+	case err != nil:
+		framework.AddAttributeError(d.Diags, at, fmt.Sprintf("look for %s on node %s", archive, c.Node), err)
+	case !exists && !planned:
+		d.refuseAbsent(at, archive, c.Node, bool(storage.Shared))
+	case storage.Type != "" && !storage.Allows(kind.Content):
+		d.Diags.AddAttributeError(at, fmt.Sprintf("Cannot extract a disk from %s", archive),
+			fmt.Sprintf("Proxmox VE extracts it on the same storage, and %s does not allow the content images. Allow it there, or put the OVA on a storage that does.", storage.Storage))
 	}
 }
 

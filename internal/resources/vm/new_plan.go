@@ -35,9 +35,9 @@ func (d *vmDraft) checkNew(ctx context.Context, c *guests.Checker) {
 		d.checkNewDisk(settings.At("disks").AtMapKey(slot), slot, disk)
 	}
 	volumes := 0
-	d.eachVolume(func(_ string, at path.Path, storage attr.Value) {
+	d.eachVolume(func(_ string, at path.Path, volume map[string]attr.Value) {
 		volumes++
-		if settings.IsNull(storage) && d.storage() == "" && !isUnknown(d.Config.Values["storage"]) {
+		if settings.IsNull(volume["storage"]) && d.storage() == "" && !isUnknown(d.Config.Values["storage"]) {
 			d.Diags.AddAttributeError(at, "The new volume needs a storage", "Give storage here or for the whole VM, or the provider's defaults.storage.")
 		}
 	})

@@ -3,17 +3,13 @@ package vm
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/seeds"
 	"terraform-provider-proxmox/internal/framework/settings"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -82,6 +78,7 @@ func (d *vmDraft) check(ctx context.Context, c *guests.Checker) {
 	if !stands || !c.CheckPlaced(ctx, d.uses()) {
 		return
 	}
+	d.checkVolumes(ctx, c)
 	d.checkImages(ctx, c)
 	d.checkImports(ctx, c)
 	d.checkSeed(ctx, c)
@@ -186,7 +183,8 @@ func (d *vmDraft) storages() map[string]path.Path {
 	if d.Creates() && inherits(d.Plan) && own != "" {
 		wanted[own] = settings.At("storage")
 	}
-	d.eachVolume(func(slot string, at path.Path, storage attr.Value) {
+	d.eachVolume(func(slot string, at path.Path, volume map[string]attr.Value) {
+storage := volume["storage"]
 		real, exists := d.diskInState(slot)
 		switch {
 		case settings.IsKnown(storage) && (!exists || real.Storage() != settings.TextOf(storage)):
@@ -198,61 +196,17 @@ func (d *vmDraft) storages() map[string]path.Path {
 	return wanted
 }
 
-// eachVolume visits the configured volumes, with the storage that each names.
-func (d *vmDraft) eachVolume(visit func(slot string, at path.Path, storage attr.Value)) {
+// eachVolume visits the configured volumes, with the attributes of each.
+func (d *vmDraft) eachVolume(visit func(slot string, at path.Path, volume map[string]attr.Value)) {
 	for slot, disk := range d.Elements("disks") {
 		if settings.IsNull(disk["host_device"]) {
-			visit(slot, settings.At("disks").AtMapKey(slot), disk["storage"])
+			visit(slot, settings.At("disks").AtMapKey(slot), disk)
 		}
 	}
 	for _, g := range volumeGroups {
 		if config := d.Config.Values[g.Name]; !settings.IsNull(config) {
-			visit(g.Device, settings.At(g.Name), settings.Fields(config)["storage"])
+			visit(g.Device, settings.At(g.Name), settings.Fields(config))
 		}
 	}
 }
 
-// checkMove refuses a move to another node that cannot be, and says in the plan what
-// moves.
-func (d *vmDraft) checkMove(ctx context.Context, c *guests.Checker) bool {
-	if !c.CanMigrate(ctx) {
-		return false
-	}
-	how, refusal, err := d.askMove(ctx, c)
-	return c.CheckMove(ctx, how, refusal, err)
-}
-
-// askMove asks PVE whether the VM can move. Its own seed does not keep it where
-// it is: that is made anew on the other node.
-func (d *vmDraft) askMove(ctx context.Context, c *guests.Checker) (how, refusal string, err error) {
-	target := d.Plan.Text("node")
-	migration, err := c.Client.VMs.CheckMigration(ctx, d.State.Text("node"), d.State.Integer("vmid"), target)
-	if err != nil {
-		return "", "", err
-	}
-	how = "It is stopped."
-	if migration.Running {
-		how = "It goes on running meanwhile."
-	}
-	if disks := migration.Copied(); len(disks) > 0 {
-		how += fmt.Sprintf(" Its volumes on storages that are not shared are copied: %s.", disks)
-	}
-	images := migration.Images()
-	foreign := slices.DeleteFunc(slices.Clone(images), func(volid string) bool {
-		name, ok := seeds.ParseName(volid)
-		return ok && name.UID == d.State.Text("uid")
-	})
-	if d.leavesSeed = len(foreign) < len(images); d.leavesSeed {
-		how += " Its seed is on a storage that is not shared, and is made anew there."
-		d.planSeed(ctx)
-	}
-	landing := ""
-	if d.Unfinished() {
-		landing = d.storage()
-	}
-	refusal = migration.Refusal(target, landing)
-	if refusal == "" && len(foreign) > 0 {
-		refusal = fmt.Sprintf("its drives hold images of a storage that is not shared, %s, which have to be taken out first", strings.Join(foreign, ", "))
-	}
-	return how, refusal, nil
-}

@@ -15,9 +15,7 @@ import (
 
 var (
 	// diskSource is a volume that PVE copies to a disk.
-	diskSource = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]*:(import/[^,]+\.(qcow2|raw|vmdk)|(\d+/)?(vm|base)-\d+-[^,/]+)$`)
-	// ownedVolume is the name of a guest's volume.
-	ownedVolume = regexp.MustCompile(`^(?:\d+/)?(?:vm|base)-(\d+)-`)
+	diskSource = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]*:(import/[^,]+\.(qcow2|raw|vmdk)|((\d+/)?base-\d+-[^,/]+/)?(\d+/)?(vm|base)-\d+-[^,/]+)$`)
 )
 
 var disksGroup = &settings.Group{

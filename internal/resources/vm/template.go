@@ -300,6 +300,7 @@ func (d *vmDraft) checkTemplateOfOurs(ctx context.Context, c *guests.Checker) {
 	}
 	c.CheckValues(ctx)
 	if c.CheckPlaced(ctx, d.uses()) && d.Creates() {
+		d.checkVolumes(ctx, c)
 		d.checkImages(ctx, c)
 		d.checkImports(ctx, c)
 	}

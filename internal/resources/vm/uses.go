@@ -54,7 +54,28 @@ func (d *vmDraft) uses() []framework.Use {
 			return need.Privilege == "VM.Config.Disk" && d.storage() == ""
 		}})
 	}
-	return append(uses, d.usesOfNew()...)
+	return slices.Concat(uses, d.usesOfNew(), d.usesOfInherited())
+}
+
+// usesOfInherited are the resource mappings of a template's devices, which Proxmox VE checks when
+// it clones them.
+func (d *vmDraft) usesOfInherited() []framework.Use {
+	if d.template == nil {
+		return nil
+	}
+	var uses []framework.Use
+	for _, g := range []*settings.Group{usbGroup, pciGroup, virtiofsGroup} {
+		use := g.Uses[len(g.Uses)-1]
+		for _, device := range settings.Entries(settings.Fields(d.Has)[g.Name]) {
+			if name := use.Name(settings.Fields(device)); name != "" {
+				uses = append(uses, framework.Use{
+					Capability: use.Capability, Action: "clone a device of the resource mapping " + name, Scope: privileges.Scope{use.Object: {name}},
+					Spare: func(need privileges.Need) bool { return need.Object() != use.Object },
+				})
+			}
+		}
+	}
+	return uses
 }
 
 // spareSeed spares what the seed's storage takes, which is checked with the storage, and

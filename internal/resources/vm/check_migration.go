@@ -1,0 +1,103 @@
+package vm
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/framework/guests"
+	"terraform-provider-proxmox/internal/framework/seeds"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// checkMove refuses a move to another node that cannot be, and says in the plan what
+// moves.
+func (d *vmDraft) checkMove(ctx context.Context, c *guests.Checker) bool {
+	if !c.CanMigrate(ctx) {
+		return false
+	}
+	how, refusal, err := d.askMove(ctx, c)
+	return c.CheckMove(ctx, how, refusal, err)
+}
+
+// askMove asks PVE whether the VM can move. Its own seed does not keep it where
+// it is: that is made anew on the other node.
+func (d *vmDraft) askMove(ctx context.Context, c *guests.Checker) (how, refusal string, err error) {
+	target := d.Plan.Text("node")
+	migration, err := c.Client.VMs.CheckMigration(ctx, d.State.Text("node"), d.State.Integer("vmid"), target)
+	if err != nil {
+		return "", "", err
+	}
+	migration.Running = migration.Running && codec.Bool(d.keepsRunning())
+	how = "It is stopped."
+	if migration.Running {
+		how = "It goes on running meanwhile."
+	}
+	if disks := migration.Copied(); len(disks) > 0 {
+		how += fmt.Sprintf(" Its volumes on storages that are not shared are copied: %s.", disks)
+	}
+	images := migration.Images()
+	foreign := slices.DeleteFunc(slices.Clone(images), func(volid string) bool {
+		name, ok := seeds.ParseName(volid)
+		return ok && name.UID == d.State.Text("uid")
+	})
+	if d.leavesSeed = len(foreign) < len(images); d.leavesSeed {
+		how += " Its seed is on a storage that is not shared, and is made anew there."
+		d.planSeed(ctx)
+	}
+	landing := ""
+	if d.Unfinished() {
+		landing = d.storage()
+	}
+	refusal = migration.Refusal(target, landing)
+	if refusal == "" && len(foreign) > 0 {
+		refusal = fmt.Sprintf("its drives hold images of a storage that is not shared, %s, which have to be taken out first", strings.Join(foreign, ", "))
+	}
+	if refusal == "" {
+		refusal, err = d.migrationRefusal(ctx, c, migration)
+	}
+	return how, refusal, err
+}
+
+// migrationRefusal says why the migration task would fail although its precondition allows the
+// node; "" if nothing is known.
+func (d *vmDraft) migrationRefusal(ctx context.Context, c *guests.Checker, migration proxmox.Migration) (string, error) {
+	if len(migration.LocalDisks) == 0 {
+		return "", nil
+	}
+	targets, err := c.ReplicationTargets(ctx)
+	if err != nil {
+		return "", err
+	}
+	replicated := slices.Contains(targets, d.Plan.Text("node"))
+	if bool(migration.Running) && len(targets) > 0 && !replicated {
+		return fmt.Sprintf("a running VM that is replicated migrates only to a replication target (%s), so add that node to replication first, or stop the VM", strings.Join(targets, ", ")), nil
+	}
+	storages, err := c.Client.View.Storages(ctx, d.State.Text("node"))
+	if err != nil {
+		return "", err
+	}
+	for _, disk := range migration.LocalDisks {
+		volume := codec.Disk{Volume: disk.VolID}
+		snapshots, storageType := disk.SnapshotNames(), storageIn(storages, volume.Storage()).Type
+		switch {
+		case codec.IsForeign(disk.VolID, d.State.Integer("vmid")):
+			return fmt.Sprintf("the local volume %s belongs to VMID %d, and Proxmox VE copies only a VM's own", disk.VolID, codec.VolumeOwner(disk.VolID)), nil
+		case snapshots == "", volume.IsCloudInit(), bool(disk.VMState):
+		case bool(disk.CDROM):
+			return fmt.Sprintf("the local ISO image %s is in the snapshots %s, which have to be deleted first", disk.VolID, snapshots), nil
+		case !copiesSnapshots(storageType, volume.VolumeFormat()):
+			return fmt.Sprintf("Proxmox VE cannot copy the snapshots of %s (%s storage), so delete %s first", disk.VolID, storageType, snapshots), nil
+		case bool(migration.Running) && (!replicated || !bool(disk.Replicate)):
+			return fmt.Sprintf("the local volume %s has snapshots and is not replicated to that node, so stop the VM, or delete %s first", disk.VolID, snapshots), nil
+		}
+	}
+	return "", nil
+}
+
+// copiesSnapshots reports whether a migration can copy a local volume with its snapshots.
+func copiesSnapshots(storageType, format string) bool {
+	return storageType == proxmox.ZFS || storageType == "btrfs" && format == "raw" || storageType != "lvm" && format == "qcow2"
+}

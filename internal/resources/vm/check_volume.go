@@ -1,0 +1,150 @@
+package vm
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/framework/guests"
+	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// checkVolumes rejects what Proxmox VE would reject of the configured volumes, or would silently do
+// in another way.
+func (d *vmDraft) checkVolumes(ctx context.Context, c *guests.Checker) {
+	moves := map[string]path.Path{}
+	d.eachVolume(func(slot string, at path.Path, volume map[string]attr.Value) {
+		real, exists := d.diskInState(slot)
+		if !exists {
+			d.checkFormat(ctx, c, at, volume, d.storageOfNew(slot))
+			return
+		}
+		if size := volume["size_gib"]; settings.IsKnown(size) && real.Size != nil && settings.BytesOf(size) > *real.Size {
+			d.RejectForeign(at.AtName("size_gib"), slot, "grow")
+		}
+		cause, action := at.AtName("storage"), "move"
+		switch storage, format := settings.TextOf(volume["storage"]), settings.TextOf(volume["format"]); {
+		case real.Storage() == "":
+			return
+		case storage != "" && storage != real.Storage():
+		case format != "" && format != real.VolumeFormat():
+			cause, action = at.AtName("format"), "convert"
+		default:
+			return
+		}
+		if !d.RejectForeign(cause, slot, action) {
+			moves[slot] = cause
+			d.checkFormat(ctx, c, at, volume, real.Storage())
+			d.checkLiveMove(ctx, c, cause, slot, real, settings.TextOf(volume["storage"]))
+		}
+	})
+	c.RejectSnapshotted(ctx, moves)
+}
+
+// storageOfNew is the storage that a new volume is created on unless it names one, "" where that
+// is not known.
+func (d *vmDraft) storageOfNew(slot string) string {
+	switch {
+	case !d.Creates():
+		return cmp.Or(d.Plan.Text("storage"), bootStorage(d.devicesAsConfig()), d.Defaults.Storage)
+	case d.storage() != "" || d.template == nil || isUnknown(d.Plan.Values["storage"]):
+		return d.storage()
+	}
+	return cmp.Or(d.template.Disks()[slot].Storage(), bootStorage(d.template))
+}
+
+// devicesAsConfig is the VM's configuration as far as the state has it.
+func (d *vmDraft) devicesAsConfig() *proxmox.GuestConfig {
+	if d.Client != nil {
+		if config, seen := d.Client.View.Seen(proxmox.KindVM, d.State.Text("node"), d.State.Integer("vmid")); seen {
+			return config
+		}
+	}
+	config := &proxmox.GuestConfig{Kind: proxmox.KindVM, VMID: d.State.Integer("vmid"), Current: map[string]string{}}
+	for slot := range settings.Entries(d.State.Values["devices"]) {
+		config.Current[slot] = d.Device(slot)
+	}
+	return config
+}
+
+// checkFormat rejects a format that the volume's storage does not support: Proxmox VE would copy
+// the disk into the storage's own format, at every apply. otherwise is the storage of a volume
+// that names none.
+func (d *vmDraft) checkFormat(ctx context.Context, c *guests.Checker, at path.Path, volume map[string]attr.Value, otherwise string) {
+	format := settings.TextOf(volume["format"])
+	if format == "" || isUnknown(volume["storage"]) {
+		return
+	}
+	storages, err := c.Client.View.Storages(ctx, c.Node)
+	if err != nil {
+		c.ExplainNode(ctx, err)
+		return
+	}
+	if storage := storageIn(storages, cmp.Or(settings.TextOf(volume["storage"]), otherwise)); storage.Formats.Lacks(format) {
+		d.Diags.AddAttributeError(at.AtName("format"), fmt.Sprintf("Storage %s does not support the format %s", storage.Storage, format),
+			fmt.Sprintf("It is of type %s and supports %s. Remove format, or choose another storage.", storage.Type, strings.Join(storage.Formats, ", ")))
+	}
+}
+
+// keepsRunning reports whether the VM is running while the apply changes it.
+func (d *vmDraft) keepsRunning() bool {
+	stopsFirst := d.Plan.Text("power") == guests.PowerStopped && isUnknown(d.Plan.Values["status"])
+	return d.State.Exists() && d.State.Text("status") != guests.PowerStopped && !stopsFirst
+}
+
+// checkLiveMove rejects a move that Proxmox VE does only while the VM is stopped.
+func (d *vmDraft) checkLiveMove(ctx context.Context, c *guests.Checker, at path.Path, slot string, disk codec.Disk, target string) {
+	var reason string
+	switch {
+	case !d.keepsRunning():
+		return
+	case slot == tpmGroup.Device:
+		reason = "Proxmox VE does not move the TPM state of a running VM."
+	case proxmox.DiskSlots.Has(slot) && d.losesIOUring(ctx, c, disk, target):
+		reason = fmt.Sprintf("The disk uses io_uring, which Proxmox VE does not allow on storage %s.", target)
+	default:
+		return
+	}
+	d.Diags.AddAttributeError(at, fmt.Sprintf("Cannot move %s while VM %d is running", slot, d.State.Integer("vmid")),
+		reason+` Set power = "stopped" for this apply, and start the VM again afterwards.`)
+}
+
+// machineBefore10 is a machine type that is pinned to a version which cannot change a running
+// disk's aio.
+var machineBefore10 = regexp.MustCompile(`pc-(?:i440fx|q35)-\d\.`)
+
+// losesIOUring reports whether a running disk uses io_uring and moves to a storage without it.
+func (d *vmDraft) losesIOUring(ctx context.Context, c *guests.Checker, disk codec.Disk, target string) bool {
+	storages, err := c.Client.View.Storages(ctx, c.Node)
+	lacks := func(name string) bool { return slices.Contains([]string{"lvm", "cifs"}, storageIn(storages, name).Type) }
+	if err != nil || target == disk.Storage() || !lacks(target) {
+		return false
+	}
+	if aio, set := disk.Get("aio"); set {
+		return aio == "io_uring"
+	}
+	version, err := c.Client.Cluster.Version(ctx)
+	return err == nil && !lacks(disk.Storage()) && (version.Major < 9 || machineBefore10.MatchString(d.devicesAsConfig().Get("machine")))
+}
+
+// checkBackupDrives rejects a backup whose drives Proxmox VE restores wrongly: it rewrites a
+// drive's line only if that has no space, and otherwise leaves the original's volume in it.
+func (d *vmDraft) checkBackupDrives(backup *proxmox.GuestConfig) {
+	volumes := backup.Volumes()
+	for _, slot := range slices.Sorted(maps.Keys(volumes)) {
+		if proxmox.VolumeSlots.Has(slot) && strings.Contains(backup.Get(slot), " ") {
+			d.Diags.AddAttributeError(settings.At("restore_from"), fmt.Sprintf("Cannot restore %s: its options contain a space", slot),
+				fmt.Sprintf("The backup has %s: %s. Proxmox VE would attach the original's volume to the restored VM, and leave the restored data as an unused disk. "+
+					"Restore it in Proxmox VE, swap the two disks before its first start, and import the VM with adopt:.", slot, backup.Get(slot)))
+		}
+	}
+}
