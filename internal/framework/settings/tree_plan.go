@@ -32,6 +32,8 @@ func (p Planner) group(g *Group, at path.Path, config, state attr.Value) attr.Va
 	switch {
 	case config != nil && config.IsUnknown():
 		return g.unknown()
+	case IsNull(config) && !p.Whole && g.holdsSecret():
+		return g.null()
 	case IsNull(config):
 		return p.inherited(g, at, state)
 	case g.Slots == nil:
@@ -155,7 +157,7 @@ func (p Planner) unsaid(s *Setting, at path.Path, state attr.Value) attr.Value {
 		return state // An import or an earlier release wrote down what holds anyway.
 	case returns:
 		return s.Form.Null()
-	case IsNull(state) && (s.Source == Reported || state == nil && p.Whole):
+	case IsNull(state) && !s.IsDerived() && (s.Source == Reported || state == nil && p.Whole):
 		return s.Form.Unknown()
 	case state == nil:
 		return s.Form.Null()
@@ -175,4 +177,24 @@ func (a Applied) Slots(at path.Path) []string {
 	}
 	slices.Sort(slots)
 	return slots
+}
+
+// IsDerived reports whether a setting repeats another attribute, and is not read from the
+// guest's configuration.
+func (s *Setting) IsDerived() bool { return s.Source == Reported && s.Place == nil }
+
+// holdsSecret reports whether the group is an object with a write-only attribute at any depth.
+// Such an object is not computed: terraform test would invent a value for the secret.
+func (g *Group) holdsSecret() bool {
+	for i := range g.Settings {
+		if g.Settings[i].Source == Secret {
+			return true
+		}
+	}
+	for _, sub := range g.Groups {
+		if sub.holdsSecret() {
+			return true
+		}
+	}
+	return false
 }
