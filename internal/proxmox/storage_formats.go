@@ -28,5 +28,11 @@ func (f *DiskFormats) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// Lacks reports whether the storage is known not to support a format.
-func (f DiskFormats) Lacks(format string) bool { return len(f) > 0 && !slices.Contains(f, format) }
+// Supported are the formats of an active storage. Version 8 reports none for a storage that
+// supports only raw.
+func (f DiskFormats) Supported() []string {
+	if len(f) == 0 {
+		return []string{"raw"}
+	}
+	return f
+}

@@ -77,6 +77,7 @@ var unrecorded = []string{
 	`: Interrupted system call`,
 	`command socket: (Connection reset by peer|Broken pipe)`,
 	`short read on command socket`,
+	`disk is already at specified size`,
 	`(?i)VM \d+ (qmp|qga) command 'guest-[^']*' failed - `,
 	`(?i)unable to connect to VM \d+ qga socket`,
 	`no sdn vnet ID specified`,
@@ -100,7 +101,7 @@ func TestTextsAreRecorded(t *testing.T) {
 	var missing []string
 	for _, pattern := range []*regexp.Regexp{
 		textNotFound, textNoConfig, textNoVolume, textLocked, textLockTimeout, textExists, textDigest, textRootOnly, textPermission, textNoPool, textNoNode, textNoQuorum,
-		textNoWorker, textInterrupted, textRunning, textStillRunning, textStopped, textAgent, textAgentRefused, textNoTicket, textCSRF, textNoAgentFile, textUnknownParam,
+		textNoWorker, textInterrupted, textRunning, textStillRunning, textSameSize, textStopped, textAgent, textAgentRefused, textNoTicket, textCSRF, textNoAgentFile, textUnknownParam,
 		textNoStorage, textContentRefused, textNoBridge, textNoSpace, textFileTaken, textFolderGone, textChecksum,
 	} {
 		for _, alternative := range alternatives(pattern.String()) {

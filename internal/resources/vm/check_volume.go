@@ -89,9 +89,10 @@ func (d *vmDraft) checkFormat(ctx context.Context, c *guests.Checker, at path.Pa
 		c.ExplainNode(ctx, err)
 		return
 	}
-	if storage := storageIn(storages, cmp.Or(settings.TextOf(volume["storage"]), otherwise)); storage.Formats.Lacks(format) {
+	storage := storageIn(storages, cmp.Or(settings.TextOf(volume["storage"]), otherwise))
+	if storage.Allows(kind.Content) && !slices.Contains(storage.Formats.Supported(), format) {
 		d.Diags.AddAttributeError(at.AtName("format"), fmt.Sprintf("Storage %s does not support the format %s", storage.Storage, format),
-			fmt.Sprintf("It is of type %s and supports %s. Remove format, or choose another storage.", storage.Type, strings.Join(storage.Formats, ", ")))
+			fmt.Sprintf("It is of type %s and supports %s. Remove format, or choose another storage.", storage.Type, strings.Join(storage.Formats.Supported(), ", ")))
 	}
 }
 
@@ -125,7 +126,9 @@ var machineBefore10 = regexp.MustCompile(`pc-(?:i440fx|q35)-\d\.`)
 // losesIOUring reports whether a running disk uses io_uring and moves to a storage without it.
 func (d *vmDraft) losesIOUring(ctx context.Context, c *guests.Checker, disk codec.Disk, target string) bool {
 	storages, err := c.Client.View.Storages(ctx, c.Node)
-	lacks := func(name string) bool { return slices.Contains([]string{"lvm", "cifs"}, storageIn(storages, name).Type) }
+	lacks := func(name string) bool {
+		return slices.Contains([]string{"lvm", "cifs"}, storageIn(storages, name).Type)
+	}
 	if err != nil || target == disk.Storage() || !lacks(target) {
 		return false
 	}

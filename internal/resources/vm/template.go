@@ -195,6 +195,7 @@ func (r *Template) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 	d := &vmDraft{Draft: begun}
 	d.fillTemplate(ctx)
+	d.WarnReplacedImages()
 	resp.RequiresReplace = append(resp.RequiresReplace, d.Replaces...)
 	if d.Changes() && len(d.Replaces) == 0 {
 		d.CheckTexts()

@@ -105,8 +105,8 @@ func (a *vmApply) destroyedSlots() []string {
 				state = a.State.Values[g.Name]
 			}
 		}
-		volid := codec.VolumeIn(settings.TextOf(settings.Entries(a.State.Values["devices"])[slot]))
-		return !guests.DestroysOnRemoval(state) || volid == "" || codec.IsForeign(volid, a.Guest.VMID)
+		device := settings.TextOf(settings.Entries(a.State.Values["devices"])[slot])
+		return !guests.DestroysOnRemoval(state) || isHostDevice(device) || codec.IsForeign(codec.VolumeIn(device), a.Guest.VMID)
 	})
 }
 
