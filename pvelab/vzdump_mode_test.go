@@ -133,3 +133,24 @@ func TestRestoreKeepsDriveLineWithBlank(t *testing.T) {
 		t.Errorf("restored: %v", conf)
 	}
 }
+
+// TestRestoreKeepsRawLinesForRootOnly: a token's restore drops them with a warning.
+func TestRestoreKeepsRawLinesForRootOnly(t *testing.T) {
+	t.Parallel()
+	l, c := guestLab(t)
+	if err := l.SetLXCLines(210, "lxc.idmap: u 0 100000 65536"); err != nil {
+		t.Fatal(err)
+	}
+	c.must("POST", "/nodes/pve1/vzdump", "vmid=210")
+	archive := c.backups("local")[0]
+	exit := c.task("POST", "/nodes/pve1/lxc", "vmid=211", "ostemplate="+archive, "restore=1", "storage=local-lvm")
+	if _, err := l.Do("POST", "/nodes/pve1/lxc", map[string]string{"vmid": "212", "ostemplate": archive, "restore": "1", "storage": "local-lvm"}); err != nil {
+		t.Fatal(err)
+	}
+	has := func(vmid string) bool {
+		return strings.Contains(fmt.Sprint(c.must("GET", "/nodes/pve1/lxc/"+vmid+"/config")), "lxc.idmap")
+	}
+	if exit != "WARNINGS: 1" || has("211") || !has("212") {
+		t.Errorf("the token's restore ends with %q and has the line: %t; root's: %t", exit, has("211"), has("212"))
+	}
+}

@@ -32,6 +32,10 @@ func (cr *ctCreation) restore(t *task) error {
 	}
 	t.logf("Total bytes read: 2529280 (2.5MiB, 164MiB/s)")
 	t.logf("merging backed-up and given configuration..")
+	if lines := held.conf[rawLines]; lines != "" && !cr.c.isRootPassword() {
+		const rule = "--------------------------------"
+		t.warnf("skipping custom lxc options, restore manually as root:\n%s\n%s\n%s", rule, lines, rule)
+	}
 	return t.step(func() error { return cr.merge(held, conf) })
 }
 
@@ -77,7 +81,7 @@ func (cr *ctCreation) takeMounts(held *saved) error {
 func (cr *ctCreation) merge(held *saved, conf guestConfig) error {
 	l := cr.c.lab
 	for key, value := range held.conf {
-		if isMount(key) || unusedRE.MatchString(key) || key == "unprivileged" || key == "template" {
+		if isMount(key) || unusedRE.MatchString(key) || key == "unprivileged" || key == "template" || key == rawLines && !cr.c.isRootPassword() {
 			continue
 		}
 		_, given := cr.set[key]

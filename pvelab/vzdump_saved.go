@@ -119,9 +119,12 @@ func (s *saved) file() string {
 		}
 	}
 	for _, key := range sortedKeys(s.conf) {
-		if key != "description" {
+		if key != "description" && key != rawLines {
 			fmt.Fprintf(&b, "%s: %s\n", key, s.conf[key])
 		}
+	}
+	if lines := s.conf[rawLines]; lines != "" {
+		b.WriteString(lines + "\n")
 	}
 	for _, key := range sortedKeys(s.volumes) {
 		if v := s.volumes[key]; s.kind == kindQemu {
