@@ -21,10 +21,8 @@ func BackUp(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r proxm
 	if err != nil {
 		return "", err
 	}
-	backups, err := c.Storage.Content(ctx, node, r.Storage, "backup")
-	backups = slices.DeleteFunc(backups, func(v proxmox.Volume) bool {
-		return int(v.VMID) != guest.VMID || proxmox.KindOf(v.VolID) != guest.GuestKind()
-	})
+	backups, err := c.Storage.Backups(ctx, node, r.Storage, guest.VMID)
+	backups = slices.DeleteFunc(backups, func(v proxmox.Volume) bool { return proxmox.KindOf(v.VolID) != guest.GuestKind() })
 	if err != nil || len(backups) == 0 {
 		return "", err
 	}

@@ -5,6 +5,11 @@ resource "proxmox_vm" "restored" {
   name         = "db-1-restored"
   node         = "pve1"
   restore_from = data.proxmox_backups.all.latest["20001"]
+
+  # latest changes with every backup, and a new restore_from forces replacement.
+  lifecycle {
+    ignore_changes = [restore_from]
+  }
 }
 
 output "nobody_backs_up" {

@@ -3,6 +3,8 @@ package guest
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/action"
@@ -15,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
 // NewMigrate returns proxmox_migrate.
@@ -32,7 +35,8 @@ var migrate = &work{
 		},
 		"storage": schema.StringAttribute{
 			Optional: true, Validators: []validator.String{framework.StorageName()},
-			MarkdownDescription: "The storage there for volumes that have to be copied, since theirs is not shared; the one of the same name unless given.",
+			MarkdownDescription: "The storage there for volumes that have to be copied, since theirs is not shared; defaults to the one of the same name. " +
+				"PVE ignores it for a guest that HA manages, so that it is refused there.",
 		},
 	},
 	uses: func(_ context.Context, _ tfsdk.Config, guest *proxmox.Guest) []framework.Use {
@@ -40,7 +44,14 @@ var migrate = &work{
 	},
 	check: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, diags *diag.Diagnostics) {
 		target := text(ctx, config, "node")
-		if target == "" || target == guest.Node || !framework.CheckNode(ctx, client, target, path.Root("node"), diags) || guest.GuestKind() != proxmox.KindVM {
+		if target == "" || target == guest.Node || !framework.CheckNode(ctx, client, target, path.Root("node"), diags) {
+			return
+		}
+		if err := checkTargetStorage(ctx, client, guest, text(ctx, config, "storage")); err != nil {
+			framework.AddAttributeError(diags, path.Root("storage"), fmt.Sprintf("migrate %s to %s", guest, target), err)
+			return
+		}
+		if guest.GuestKind() != proxmox.KindVM {
 			return
 		}
 		migration, err := client.VMs.CheckMigration(ctx, guest.Node, guest.VMID, target)
@@ -54,6 +65,11 @@ var migrate = &work{
 	},
 	run: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, say func(string)) error {
 		target := text(ctx, config, "node")
+		if target != guest.Node {
+			if err := checkTargetStorage(ctx, client, guest, text(ctx, config, "storage")); err != nil {
+				return err
+			}
+		}
 		_, err := lifecycle.Migrate(ctx, client, guest, nil, target, text(ctx, config, "storage"), lifecycle.PowerOptions{
 			ShutdownTimeout: lifecycle.DefaultShutdownTimeout, Progress: say,
 		})
@@ -62,4 +78,32 @@ var migrate = &work{
 		}
 		return err
 	},
+}
+
+// checkTargetStorage refuses a target storage that PVE would ignore: the request to the HA manager
+// carries none, so that local volumes go to the storage of the same name.
+func checkTargetStorage(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, storage string) error {
+	if storage == "" {
+		return nil
+	}
+	status, err := client.Status(ctx, guest.GuestKind(), guest.Node, guest.VMID)
+	if err != nil || !status.HA.Managed {
+		return err
+	}
+	config, err := client.Pending(ctx, guest.GuestKind(), guest.Node, guest.VMID)
+	if err != nil {
+		return err
+	}
+	storages, err := client.View.Storages(ctx, guest.Node)
+	if err != nil {
+		return err
+	}
+	for _, volid := range slices.Sorted(maps.Values(config.Volumes())) {
+		name, _, _ := codec.SplitVolID(volid)
+		if name != storage && !slices.ContainsFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == name && bool(s.Shared) }) {
+			return fmt.Errorf("PVE ignores storage for a guest that HA manages, so that %s would not go to %s; "+
+				"omit storage, or take the guest out of HA for the migration", volid, storage)
+		}
+	}
+	return nil
 }

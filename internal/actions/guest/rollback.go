@@ -25,7 +25,8 @@ func NewRollback() action.Action {
 var rollback = &work{
 	verb: "roll back", timeout: "30m",
 	doc: "Brings a VM or a container back to a snapshot, its disks and its configuration: **what was written since is lost**. PVE stops a guest that runs; it is started again afterwards, " +
-		"and goes on where it was if the snapshot holds its memory. What the rollback changes of the guest's settings shows in the next plan.",
+		"and goes on where it was if the snapshot holds its memory. What the rollback changes of the guest's settings shows in the next plan. " +
+		"ZFS, and storages with `snapshot-as-volume-chain`, roll back to the most recent snapshot only: another one is refused in the plan. A backup in progress is waited for.",
 	attributes: map[string]schema.Attribute{
 		"snapshot": schema.StringAttribute{Required: true, MarkdownDescription: "The snapshot's name."},
 	},
@@ -44,6 +45,8 @@ var rollback = &work{
 			framework.AddError(diags, "list the snapshots of "+guest.String(), err)
 		case !slices.Contains(names, name):
 			diags.AddAttributeWarning(path.Root("snapshot"), fmt.Sprintf("%s has no snapshot %q yet", guest, name), "It has these: "+strings.Join(names, ", ")+".")
+		default:
+			checkMostRecent(ctx, client, guest, all, name, diags)
 		}
 	},
 	run: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, say func(string)) error {
@@ -54,4 +57,19 @@ var rollback = &work{
 		}
 		return err
 	},
+}
+
+// checkMostRecent refuses a snapshot that newer ones block.
+func checkMostRecent(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, all []proxmox.Snapshot, name string, diags *diag.Diagnostics) {
+	var block proxmox.RollbackBlock
+	config, err := client.Pending(ctx, guest.GuestKind(), guest.Node, guest.VMID)
+	if err == nil {
+		block, err = client.Guests(guest.GuestKind()).RollbackBlock(ctx, config, all, name)
+	}
+	framework.AddError(diags, fmt.Sprintf("check whether %s can be rolled back to %q", guest, name), err)
+	if block.Volume != "" {
+		diags.AddAttributeError(path.Root("snapshot"), fmt.Sprintf("Cannot roll back %s: %q is not its most recent snapshot", guest, name),
+			fmt.Sprintf("The storage of %s rolls back to the most recent snapshot only. Delete the newer ones first, in an apply of their own: %s.",
+				block.Volume, strings.Join(block.Newer, ", ")))
+	}
 }

@@ -4,6 +4,7 @@ package backups
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	"github.com/hashicorp/terraform-plugin-framework/datasource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
@@ -54,9 +56,10 @@ type backup struct {
 func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "The backups on all storages of the cluster: which guest was backed up when, and which guests no backup job is about. " +
-			"`restore_from` of `proxmox_vm` and `proxmox_container` takes what it finds.",
+			"`restore_from` of `proxmox_vm` and `proxmox_container` takes what it finds. Backups that are still being written are left out. " +
+			"A storage that is down is reported with a warning, and with an error if `storage` names it.",
 		Attributes: map[string]schema.Attribute{
-			"vmid":    schema.Int64Attribute{Optional: true, Validators: []validator.Int64{framework.VMID()}, MarkdownDescription: "Only backups of the guest that has, or had, this id."},
+			"vmid":    schema.Int64Attribute{Optional: true, Validators: []validator.Int64{framework.VMID()}, MarkdownDescription: "Only backups of the guest that has, or had, this id. Set it for a large Proxmox Backup Server, which then lists no others."},
 			"storage": schema.StringAttribute{Optional: true, Validators: []validator.String{framework.StorageName()}, MarkdownDescription: "Only backups on this storage."},
 			"backups": schema.ListNestedAttribute{
 				Computed: true, MarkdownDescription: "The backups, the newest first.",
@@ -71,7 +74,8 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 					"protected":  computed.Bool("Whether it is protected against its removal."),
 				}},
 			},
-			"latest": computed.StringMap("The `volume_id` of the newest backup of each guest, by its id."),
+			"latest": computed.StringMap("The `volume_id` of the newest finished backup of each guest, by its id. It changes with every backup, and a new `restore_from` forces replacement: " +
+				"give the restored guest `lifecycle { ignore_changes = [restore_from] }`."),
 			"without_job": schema.ListAttribute{
 				Computed: true, ElementType: types.Int64Type,
 				MarkdownDescription: "The ids of guests that no backup job is about, enabled or not. Null where the token may not know: it takes `Sys.Audit` on `/`.",
@@ -94,17 +98,18 @@ func (m *model) read(ctx context.Context, client *proxmox.Client, diags *diag.Di
 		return err
 	}
 	m.Backups, m.Latest = []backup{}, map[string]string{}
-	read := map[string]bool{} // Storages that all nodes share.
+	found := &storages{read: map[string]bool{}, inactive: map[string][]string{}}
 	for _, node := range nodes {
-		err := m.readNode(ctx, client, node.Node, read)
+		err := m.readNode(ctx, client, node.Node, found)
 		if apierrors.IsUnavailable(err) {
-			diags.AddWarning("Node "+node.Node+" does not answer", "Backups that it alone can read are left out.")
+			diags.AddWarning("Node "+node.Node+" does not answer", "Backups that it alone can read are left out, so that latest may name an older backup, or none.")
 			continue
 		}
 		if err != nil {
 			return err
 		}
 	}
+	m.reportInactive(found, diags)
 	slices.SortStableFunc(m.Backups, func(a, b backup) int { return strings.Compare(b.Created+b.VolumeID, a.Created+a.VolumeID) })
 	for _, each := range slices.Backward(m.Backups) { // The newest is written last.
 		m.Latest[strconv.FormatInt(each.VMID, 10)] = each.VolumeID
@@ -120,31 +125,57 @@ func (m *model) read(ctx context.Context, client *proxmox.Client, diags *diag.Di
 	return err
 }
 
-func (m *model) readNode(ctx context.Context, client *proxmox.Client, node string, read map[string]bool) error {
-	storages, err := client.View.Storages(ctx, node)
+// storages are the backup storages that were found.
+type storages struct {
+	// read are the shared ones that were listed through some node.
+	read map[string]bool
+	// inactive are the nodes on which an enabled one is down.
+	inactive map[string][]string
+}
+
+func (m *model) readNode(ctx context.Context, client *proxmox.Client, node string, found *storages) error {
+	all, err := client.View.Storages(ctx, node)
 	if err != nil {
 		return fmt.Errorf("storages of node %s: %w", node, err)
 	}
-	for _, s := range storages {
+	for _, s := range all {
 		other := !m.Storage.IsNull() && m.Storage.ValueString() != s.Storage
-		if other || read[s.Storage] || !s.Allows("backup") || !bool(s.Enabled) || !bool(s.Active) {
+		if other || found.read[s.Storage] || !s.Allows("backup") || !bool(s.Enabled) {
 			continue
 		}
-		read[s.Storage] = bool(s.Shared)
-		volumes, err := client.Storage.Content(ctx, node, s.Storage, "backup")
-		if apierrors.IsPermission(err) {
+		if !s.Active {
+			found.inactive[s.Storage] = append(found.inactive[s.Storage], node)
 			continue
 		}
-		if err != nil {
+		volumes, err := client.Storage.Backups(ctx, node, s.Storage, int(m.VMID.ValueInt64()))
+		if err != nil && !apierrors.IsPermission(err) {
 			return fmt.Errorf("storage %s of node %s: %w", s.Storage, node, err)
 		}
+		found.read[s.Storage] = bool(s.Shared)
 		for _, v := range volumes {
-			if m.VMID.IsNull() || m.VMID.ValueInt64() == int64(v.VMID) {
-				m.Backups = append(m.Backups, newBackup(node, v))
-			}
+			m.Backups = append(m.Backups, newBackup(node, v))
 		}
 	}
 	return nil
+}
+
+// reportInactive warns of each storage whose backups are missing. It is an error where that is
+// the one asked for, and no node could list it.
+func (m *model) reportInactive(found *storages, diags *diag.Diagnostics) {
+	for _, name := range slices.Sorted(maps.Keys(found.inactive)) {
+		complete, listed := found.read[name]
+		if complete {
+			continue
+		}
+		summary := fmt.Sprintf("Cannot list the backups on storage %s: it is not active", name)
+		down := fmt.Sprintf("The storage is enabled, but down or unreachable on %s. ", strings.Join(slices.Sorted(slices.Values(found.inactive[name])), ", "))
+		if !m.Storage.IsNull() && !listed {
+			diags.AddAttributeError(path.Root("storage"), summary, down+"Check it with `pvesm status`, and plan again when it is back.")
+			continue
+		}
+		diags.AddWarning(summary, down+"Its backups are left out, so that latest may name an older backup on another storage, or none. "+
+			"Check it with `pvesm status`. Set storage to the one to restore from, and the plan fails while that is down.")
+	}
 }
 
 func newBackup(node string, v proxmox.Volume) backup {

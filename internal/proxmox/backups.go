@@ -1,0 +1,86 @@
+package proxmox
+
+import (
+	"context"
+	"maps"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// Backups lists the finished backups on a storage: those of one guest, or with vmid 0 all. PVE
+// passes the vmid on to a Proxmox Backup Server, whose whole list may take longer than PVE waits.
+func (s *StorageService) Backups(ctx context.Context, node, storage string, vmid int) ([]Volume, error) {
+	query := url.Values{"content": {"backup"}}
+	if vmid != 0 {
+		query.Set("vmid", strconv.Itoa(vmid))
+	}
+	var backups []Volume
+	err := s.c.get(ctx, at("nodes", node, "storage", storage, "content"), query, &backups)
+	return slices.DeleteFunc(backups, func(v Volume) bool {
+		// The server lists a backup from its start, without a size, for which PVE writes 1.
+		unfinished := strings.HasPrefix(v.Format, "pbs-") && v.Size <= 1
+		return unfinished || vmid != 0 && int(v.VMID) != vmid
+	}), err
+}
+
+// backupSnapshot is the snapshot that a container has while it is backed up.
+const backupSnapshot = "vzdump"
+
+// RollbackBlock is why a guest cannot be rolled back to a snapshot: the storage of a volume rolls
+// back to the most recent snapshot only.
+type RollbackBlock struct {
+	Volume string
+	// Newer are the snapshots that are in the way.
+	Newer []string
+}
+
+// RollbackBlock finds what blocks a rollback to a snapshot, one of all that the guest has. Its
+// Volume is "" where nothing does.
+func (s *GuestService) RollbackBlock(ctx context.Context, config *GuestConfig, all []Snapshot, name string) (RollbackBlock, error) {
+	i := slices.IndexFunc(all, func(each Snapshot) bool { return each.Name == name })
+	if i < 0 || config.Get("parent") == name {
+		return RollbackBlock{}, nil
+	}
+	newer := SnapshotNames(slices.DeleteFunc(slices.Clone(all), func(each Snapshot) bool {
+		return each.Time < all[i].Time || each.Name == name || s.kind == KindContainer && each.Name == backupSnapshot
+	}))
+	if len(newer) == 0 {
+		return RollbackBlock{}, nil
+	}
+	linear, err := s.c.Storage.withLinearSnapshots(ctx)
+	if err != nil || len(linear) == 0 {
+		return RollbackBlock{}, err
+	}
+	byVolume, err := s.SnapshotsByVolume(ctx, config.Node, config.VMID)
+	for _, volid := range slices.Sorted(maps.Keys(byVolume)) {
+		storage, _, _ := codec.SplitVolID(volid)
+		blocking := slices.DeleteFunc(slices.Clone(newer), func(each string) bool { return !slices.Contains(byVolume[volid], each) })
+		isDisk := codec.VolumeOwner(volid) != 0 && !strings.Contains(volid, "-cloudinit")
+		if linear[storage] && isDisk && slices.Contains(byVolume[volid], name) && len(blocking) > 0 {
+			return RollbackBlock{Volume: volid, Newer: blocking}, nil
+		}
+	}
+	return RollbackBlock{}, err
+}
+
+// withLinearSnapshots are the storages that roll back to the most recent snapshot only: ZFS, and
+// those that keep snapshots as volume chains.
+func (s *StorageService) withLinearSnapshots(ctx context.Context) (map[string]bool, error) {
+	var configs []struct {
+		Storage string     `json:"storage"`
+		Type    string     `json:"type"`
+		Chain   codec.Bool `json:"snapshot-as-volume-chain"`
+	}
+	err := s.c.get(ctx, at("storage"), nil, &configs)
+	linear := map[string]bool{}
+	for _, each := range configs {
+		if each.Type == ZFS || each.Type == "zfs" || each.Chain {
+			linear[each.Storage] = true
+		}
+	}
+	return linear, err
+}
