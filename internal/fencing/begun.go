@@ -30,7 +30,7 @@ func taken(ctx context.Context, c *proxmox.Client, f Request, before Before) ([]
 		return takenLinks(ctx, c, f, before)
 	}
 	status, err := c.VMs.Status(ctx, f.Node, f.VMID)
-	if err != nil || status.Running() {
+	if err != nil || status.IsUp() {
 		return nil, err
 	}
 	return []string{f.guest().String()}, nil
@@ -40,7 +40,7 @@ func takenGuests(ctx context.Context, c *proxmox.Client, f Request, before Befor
 	guests, err := nodeGuests(ctx, c, f.Node)
 	for _, g := range guests {
 		ran := slices.ContainsFunc(before.Guests, func(b Guest) bool { return b.VMID == g.VMID && b.Kind == g.kind })
-		if ran && !g.Running() {
+		if ran && !g.IsUp() {
 			taken = append(taken, g.String())
 		}
 	}

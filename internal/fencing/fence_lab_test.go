@@ -440,7 +440,7 @@ func TestFenceNode(t *testing.T) {
 		// What the token may do was asked with the fence. PVE tells in each guest's own
 		// configuration alone what starts on boot.
 		b.proves(t, f, Transient, map[string]int{
-			"GET /cluster/status": 1, "GET /cluster/ha/status/current": 1,
+			"GET /nodes/{node}/tasks": 1, "GET /cluster/ha/status/current": 1,
 			"GET /nodes/{node}/qemu": 1, "GET /nodes/{node}/lxc": 1,
 			"GET /nodes/{node}/qemu/{vmid}/pending": guests / 2, "GET /nodes/{node}/lxc/{vmid}/pending": guests / 2,
 		})
@@ -452,7 +452,7 @@ func TestFenceNode(t *testing.T) {
 		// A lapse needs no more than the lists.
 		pvetest.NoError(t, b.admin.Task(t.Context(), http.MethodPost, pvetest.VMPath("pve2", 302, "status", "start"), nil))
 		b.proves(t, f, Lapsed, map[string]int{
-			"GET /cluster/status": 1, "GET /cluster/ha/status/current": 1, "GET /nodes/{node}/qemu": 1, "GET /nodes/{node}/lxc": 1,
+			"GET /nodes/{node}/tasks": 1, "GET /cluster/ha/status/current": 1, "GET /nodes/{node}/qemu": 1, "GET /nodes/{node}/lxc": 1,
 		})
 		b.call(t, http.MethodPut, "/cluster/ha/resources/ct:301", byhand.Params{"state": "started"})
 		b.settled(t, "ct:301", "started")

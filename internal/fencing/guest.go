@@ -88,11 +88,14 @@ func admit(ctx context.Context, c *proxmox.Client, f Request) (proxmox.PowerPerm
 		return permit, refuse(CheckKind, "%s is a template, which never runs", f.guest())
 	case config.Node != f.Node:
 		return permit, refuse(proxmox.CheckNode, "VM %d is on node %s, not on %s", f.VMID, config.Node, f.Node)
-	case config.Lock() != "":
-		return permit, refusedBy(CheckLock, &proxmox.LockedError{Kind: proxmox.KindVM, VMID: f.VMID, Node: f.Node, Lock: config.Lock()},
-			"another operation holds VM %d", f.VMID)
+	case config.Lock() != "" && (f.Action != Stop || !proxmox.IsOperationLock(config.Lock())):
+		return permit, refuseLocked(f, config.Lock())
 	}
 	return permit, checkPrecondition(ctx, c, f.Precondition)
+}
+
+func refuseLocked(f Request, lock string) error {
+	return refusedBy(CheckLock, &proxmox.LockedError{Kind: proxmox.KindVM, VMID: f.VMID, Node: f.Node, Lock: lock}, "another operation holds VM %d", f.VMID)
 }
 
 // checkPrecondition refuses where a condition does not hold or cannot be told.
@@ -125,20 +128,24 @@ func fenceStop(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before
 	if err != nil {
 		return Proof{}, Before{}, err
 	}
-	before, err := beforeStop(ctx, c, f, permit.Config())
+	a, err := c.Activity(ctx, f.guest())
 	if err != nil {
 		return Proof{}, Before{}, err
 	}
-	proof, err := stopUntilProven(ctx, c, f, permit)
+	if a.Status.Lock != "" && !isBackedUpStopped(a) {
+		return Proof{}, Before{}, refuseLocked(f, a.Status.Lock)
+	}
+	before, err := beforeStop(ctx, c, f, permit.Config(), a)
+	if err != nil {
+		return Proof{}, Before{}, err
+	}
+	proof, err := stopUntilProven(ctx, c, f, permit, a)
 	return proof, before, err
 }
 
 // beforeStop notes what runs, and makes the checks that only a stop needs.
-func beforeStop(ctx context.Context, c *proxmox.Client, f Request, config *proxmox.GuestConfig) (Before, error) {
-	status, err := c.VMs.Status(ctx, f.Node, f.VMID)
-	if err != nil {
-		return Before{}, err
-	}
+func beforeStop(ctx context.Context, c *proxmox.Client, f Request, config *proxmox.GuestConfig, a proxmox.Activity) (Before, error) {
+	status := a.Status
 	ha, err := haOf(ctx, c, status, proxmox.KindVM)
 	if err != nil && f.RequireDurable {
 		return Before{}, refusedBy(CheckHA, err, "HA manages VM %d, and what it wants cannot be read", f.VMID)
@@ -150,7 +157,7 @@ func beforeStop(ctx context.Context, c *proxmox.Client, f Request, config *proxm
 		return Before{}, refuse(CheckOnBoot, "VM %d has onboot set and would start again with its node, but the fence is to be durable", f.VMID)
 	}
 	var before Before
-	if ran(ha, status.Running()) {
+	if ran(ha, a.Power != proxmox.StatusStopped) {
 		before.Guests = []Guest{{Kind: proxmox.KindVM, VMID: f.VMID, HA: ha.Requested}}
 	}
 	f.tellWanted(before)
@@ -174,19 +181,26 @@ func startsOnBoot(config *proxmox.GuestConfig) bool {
 
 // stopUntilProven stops a VM and looks until that is proven. HA is asked again
 // when it has let too much time go by: a request is lost when its manager changes.
-func stopUntilProven(ctx context.Context, c *proxmox.Client, f Request, permit proxmox.PowerPermission) (Proof, error) {
+// A VM that an operation has started meanwhile is stopped again.
+func stopUntilProven(ctx context.Context, c *proxmox.Client, f Request, permit proxmox.PowerPermission, a proxmox.Activity) (Proof, error) {
 	var asked time.Time
 	for {
-		if c.Clock.Now().Sub(asked) > proxmox.HAPatience {
-			if err := askStop(ctx, c, f, permit, asked); err != nil {
+		// There is nothing to stop yet, or only the QEMU of a backup. What HA wants is changed all the same.
+		idle := !bool(a.Status.HA.Managed) && (mayStart(a) || isBackedUpStopped(a))
+		if !idle && c.Clock.Now().Sub(asked) > proxmox.HAPatience {
+			if err := askStop(ctx, c, f, permit); err != nil {
 				return Proof{}, err
 			}
 			asked = c.Clock.Now()
 		}
-		proof, settled, err := stopped(ctx, c, f)
+		permit = nil
+		proof, settled, err := stopped(ctx, c, f, &a)
 		if err != nil || settled {
 			f.tell("VM %d: %s", f.VMID, proof.State)
 			return *proof, err
+		}
+		if a.Operation != "" && !a.Status.HA.Managed {
+			asked = time.Time{}
 		}
 		if err := c.Clock.Sleep(ctx, fencePoll); err != nil {
 			return *proof, &UnprovenError{Left: proof.Reasons, Err: err}
@@ -194,9 +208,9 @@ func stopUntilProven(ctx context.Context, c *proxmox.Client, f Request, permit p
 	}
 }
 
-// askStop asks for a stop; a permission that was used before is asked for anew.
-func askStop(ctx context.Context, c *proxmox.Client, f Request, permit proxmox.PowerPermission, asked time.Time) error {
-	if !asked.IsZero() {
+// askStop asks for a stop; without a permission it asks the gate for one.
+func askStop(ctx context.Context, c *proxmox.Client, f Request, permit proxmox.PowerPermission) error {
+	if permit == nil {
 		var err error
 		if permit, err = c.Gate.Power(ctx, f.guest(), f.Foreign); err != nil {
 			return err
@@ -218,26 +232,30 @@ func stopOnce(ctx context.Context, c *proxmox.Client, f Request, permit proxmox.
 }
 
 func proveStopped(ctx context.Context, c *proxmox.Client, f Request) (Proof, error) {
-	proof, _, err := stopped(ctx, c, f)
+	proof, _, err := stopped(ctx, c, f, nil)
 	return *proof, err
 }
 
-// stopped looks whether a VM is stopped, and stays so. settled is false while HA
-// is at work on it.
-func stopped(ctx context.Context, c *proxmox.Client, f Request) (proof *Proof, settled bool, err error) {
+// stopped looks whether a VM is stopped, and stays so. settled is false while HA is at work on
+// it, or an operation that may start it. seen receives its activity; it is nil in a refresh.
+func stopped(ctx context.Context, c *proxmox.Client, f Request, seen *proxmox.Activity) (proof *Proof, settled bool, err error) {
 	proof, ctx = newProof(c), c.Proving(ctx)
 	config, err := lookFor(ctx, c, f, proof)
 	if config == nil || err != nil {
 		return proof, true, err
 	}
-	status, err := c.VMs.Status(ctx, config.Node, f.VMID)
+	a, err := activityOf(ctx, c, proxmox.Guest{VMID: f.VMID, Node: config.Node}, seen == nil && config.Lock() == "")
 	if err != nil {
 		return proof, !apierrors.IsNotFound(err), noStatus(f, err, proof)
 	}
-	proof.check(CheckStopped, !status.Running(), Lapsed, "VM %d runs on %s", f.VMID, config.Node)
+	if seen != nil {
+		*seen = a
+	}
+	proof.check(CheckStopped, !a.Status.IsUp(), Lapsed, "VM %d runs on %s", f.VMID, config.Node)
+	proof.judgeOperation(a)
 	proof.check(CheckOnBoot, !startsOnBoot(config), Transient, "VM %d has onboot set: it starts again with its node", f.VMID)
-	settled = proveHA(ctx, c, status, proxmox.KindVM, proof)
-	return proof, settled && !status.Running(), nil
+	settled = proveHA(ctx, c, a.Status, proxmox.KindVM, proof)
+	return proof, settled && !a.Status.IsUp() && !isAwaited(a), nil
 }
 
 // noStatus is a status that nobody answers for, or that is not where the VM was a

@@ -18,33 +18,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// nodeGuest is a guest in its node's list.
-type nodeGuest struct {
-	proxmox.GuestStatus
-	kind proxmox.Kind
-}
-
-func (g nodeGuest) String() string { return proxmox.NameGuest(g.kind, g.VMID, g.Name, "") }
-
-// nodeGuests lists the guests of a node, live, without templates.
-func nodeGuests(ctx context.Context, c *proxmox.Client, node string) ([]nodeGuest, error) {
-	var all []nodeGuest
-	for _, kind := range []proxmox.Kind{proxmox.KindVM, proxmox.KindContainer} {
-		guests, err := c.Guests(kind).List(ctx, node)
-		if err != nil {
-			return nil, err
-		}
-		for _, guest := range guests {
-			if !guest.Template {
-				all = append(all, nodeGuest{guest, kind})
-			}
-		}
-	}
-	return all, nil
-}
-
 func running(guests []nodeGuest) []nodeGuest {
-	return slices.DeleteFunc(slices.Clone(guests), func(g nodeGuest) bool { return !g.Running() })
+	return slices.DeleteFunc(slices.Clone(guests), func(g nodeGuest) bool { return !g.IsUp() })
 }
 
 func names(guests []nodeGuest) string {
@@ -98,9 +73,9 @@ func (n *nodeFence) admit(ctx context.Context) (Before, error) {
 	if n.permit, _, err = c.Gate.FenceNode(ctx, f.Node); err != nil {
 		return Before{}, err
 	}
-	guests, err := nodeGuests(ctx, c, f.Node)
+	guests, err := n.awaitOperations(ctx)
 	if err != nil {
-		return Before{}, refusedBy(CheckVisible, err, "the guests of node %s cannot be listed", f.Node)
+		return Before{}, err
 	}
 	if err := checkSight(ctx, c, f, running(guests)); err != nil {
 		return Before{}, err
@@ -122,7 +97,7 @@ func beforeNode(guests []nodeGuest, ha proxmox.HAStatus) Before {
 	var before Before
 	for _, g := range guests {
 		service := ha.Services[proxmox.HASID(g.kind, g.VMID)]
-		if ran(service, g.Running()) {
+		if ran(service, g.IsUp()) {
 			before.Guests = append(before.Guests, Guest{Kind: g.kind, VMID: g.VMID, HA: service.Requested})
 		}
 	}
@@ -130,6 +105,8 @@ func beforeNode(guests []nodeGuest, ha proxmox.HAStatus) Before {
 }
 
 const unseen = "the token may not see every guest of node %s, so that nobody could tell whether one still runs: it takes VM.Audit on /vms"
+
+const unseenTasks = "a backup that has unlocked a guest and is about to restart it would be overlooked: seeing its task takes Sys.Audit on /nodes/%s"
 
 // seesGuests reports whether no list of guests leaves one out.
 func seesGuests(p proxmox.Permissions) bool {
@@ -173,8 +150,10 @@ func (n *nodeFence) checkGuests(ctx context.Context, guests []nodeGuest, ha prox
 	for _, g := range guests {
 		service := ha.Services[proxmox.HASID(g.kind, g.VMID)]
 		switch {
-		case g.Running() && g.Lock != "":
+		case g.IsUp() && g.Lock != "":
 			return refuse(CheckLock, "%s is locked (%s), and PVE would not stop it", g, g.Lock)
+		case n.f.RequireDurable && mayStart(g.activity):
+			return refuse(CheckLock, "the fence is to be durable, but %s", g.activity)
 		case service.State == proxmox.HAError && service.Requested != proxmox.HAIgnored:
 			return refuse(CheckHA, "%s is in HA's error state, in which PVE refuses every request; disable it in HA and correct it first", g)
 		}
@@ -272,14 +251,18 @@ func (n *nodeFence) round(ctx context.Context) (left []string, err error) {
 		service, managed := ha.Services[proxmox.HASID(g.kind, g.VMID)]
 		managed = managed && service.Requested != proxmox.HAIgnored
 		switch {
-		case g.Running():
+		case g.IsUp():
 			left = append(left, g.String()+" runs")
+		case isAwaited(g.activity):
+			left = append(left, g.activity.String())
+			n.forget(g.VMID)
+			continue
 		case managed && !service.IsDown():
 			left = append(left, g.String()+" is not stopped for HA")
 		default:
 			continue
 		}
-		if (g.Running() || service.WantsUp()) && n.isDue(g.VMID) {
+		if (g.IsUp() || service.WantsUp()) && n.isDue(g.VMID) {
 			due = append(due, g)
 		}
 	}
@@ -301,6 +284,13 @@ func (n *nodeFence) isDue(vmid int) bool {
 	return n.c.Clock.Now().Sub(n.asked[vmid]) > proxmox.HAPatience
 }
 
+// forget has a guest stopped as soon as it runs again.
+func (n *nodeFence) forget(vmid int) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	delete(n.asked, vmid)
+}
+
 // stop stops guests in parallel, within the client's limit of tasks on a node.
 func (n *nodeFence) stop(ctx context.Context, guests []nodeGuest) {
 	var done int
@@ -311,7 +301,7 @@ func (n *nodeFence) stop(ctx context.Context, guests []nodeGuest) {
 		delete(n.failed, g.VMID)
 		if err != nil {
 			n.failed[g.VMID] = err
-		} else {
+		} else if !g.activity.Restarts {
 			n.asked[g.VMID] = n.c.Clock.Now()
 		}
 		done++
@@ -363,8 +353,8 @@ func (n *nodeFence) shutDown(ctx context.Context) error {
 // proveNode looks whether a guest of the node runs, or would. Of a node that is
 // offline nothing is known.
 func proveNode(ctx context.Context, c *proxmox.Client, f Request) (Proof, error) {
-	proof, ctx := newProof(c), c.Proving(ctx)
-	status, err := c.Cluster.Status(ctx)
+	proof := newProof(c)
+	ctx, status, err := c.ProvingStatus(ctx)
 	if apierrors.IsPermission(err) || apierrors.IsNoQuorum(err) {
 		proof.check(proxmox.CheckNode, false, Unknown, "whether node %s is online cannot be told: %v", f.Node, err)
 		return *proof, nil
@@ -392,6 +382,12 @@ func proveNode(ctx context.Context, c *proxmox.Client, f Request) (Proof, error)
 	proof.check(CheckVisible, seesGuests(held), Unknown, unseen, f.Node)
 	up := running(guests)
 	proof.check(CheckStopped, len(up) == 0, Lapsed, "these run on node %s: %s", f.Node, names(up))
+	for _, g := range guests {
+		proof.judgeOperation(g.activity)
+	}
+	if !held.SeesTasks(f.Node) {
+		proof.Reasons = append(proof.Reasons, fmt.Sprintf(unseenTasks, f.Node))
+	}
 	proof.check(proxmox.CheckNode, f.Action != Shutdown, Transient, "node %s is online", f.Node)
 	return *proof, proveLasting(ctx, c, f.Node, guests, proof)
 }
@@ -441,7 +437,7 @@ func unfenceNode(ctx context.Context, c *proxmox.Client, f Request, before Befor
 		i := slices.IndexFunc(guests, func(g nodeGuest) bool { return g.VMID == b.VMID && g.kind == b.Kind })
 		if i < 0 {
 			left = append(left, fmt.Sprintf("%s %d is not on node %s any more, and is not started", b.Kind, b.VMID, f.Node))
-		} else if !guests[i].Running() || b.wantedByHA() {
+		} else if guests[i].activity.Power != proxmox.StatusRunning || b.wantedByHA() {
 			down = append(down, guests[i])
 		}
 	}

@@ -150,14 +150,14 @@ func awaitStarted(ctx context.Context, c *proxmox.Client, kind proxmox.Kind, nod
 		passed := c.Clock.Now().Sub(asked)
 		doubtful := steady && bool(status.HA.Managed)
 		switch {
-		case status.Running() && !doubtful:
+		case status.IsUp() && !doubtful:
 			return true, nil
-		case status.Running() && passed > haSettled:
+		case status.IsUp() && passed > haSettled:
 			return status.HA.State == proxmox.HAStarted, nil
 		case passed > proxmox.HAPatience:
 			return false, nil
 		}
-		steady = steady && status.Running()
+		steady = steady && status.IsUp()
 		if stopped := c.Clock.Sleep(ctx, fencePoll); stopped != nil {
 			return false, fmt.Errorf("%s was started and does not run: %w", proxmox.NameGuest(kind, vmid, "", node), stopped)
 		}

@@ -92,24 +92,34 @@ func Command(ctx context.Context, c *proxmox.Client, p PowerCommand) error {
 	if permit.Config().Template() {
 		return &UnfitError{Command: string(p.Verb), Never: true, Reason: fmt.Sprintf("VM %d is a template, which never runs", p.VMID)}
 	}
-	status, err := c.VMs.Status(ctx, permit.Config().Node, p.VMID)
-	if err != nil {
+	a, err := p.awaitIdle(ctx, c, proxmox.Guest{Kind: proxmox.KindVM, VMID: p.VMID, Node: permit.Config().Node})
+	if err != nil || a.Operation != "" {
 		return err
 	}
-	if err := p.fits(status); err != nil {
+	if err := p.fits(a.Status); err != nil {
 		return err
 	}
-	p.tell("%s VM %d on %s", p.Verb, p.VMID, permit.Config().Node)
+	p.tell("%s VM %d on %s", p.Verb, p.VMID, a.Guest.Node)
 	if err := obey(ctx, c, p, permit); err != nil {
 		return err
 	}
-	guest := proxmox.Guest{Kind: proxmox.KindVM, VMID: p.VMID, Node: permit.Config().Node}
-	status, err = awaitPower(ctx, c, guest, p, fmt.Sprintf("VM %d", p.VMID))
+	status, err := awaitPower(ctx, c, a.Guest, p, fmt.Sprintf("VM %d", p.VMID))
 	if err != nil {
 		return err
 	}
 	p.tell("VM %d is %s", p.VMID, status.QMPStatus)
 	return nil
+}
+
+// awaitIdle waits for a backup, migration or rollback of the guest. It returns one that goes on
+// where the guest has the power that the command asks for, and keeps it.
+func (p PowerCommand) awaitIdle(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (proxmox.Activity, error) {
+	want := map[PowerVerb]PowerState{VerbStart: PowerRunning, VerbStop: PowerStopped, VerbShutdown: PowerStopped}[p.Verb]
+	a, err := idleWait{enough: hasPower(want), progress: p.Progress}.await(ctx, c, guest)
+	if err == nil && a.Operation != "" {
+		p.tell("%s %d is %s", guest.GuestKind(), p.VMID, a.Power)
+	}
+	return a, err
 }
 
 // fits refuses what the VM's state does not allow.
@@ -136,7 +146,17 @@ func (p PowerCommand) fits(status proxmox.GuestStatus) error {
 // obey makes the call.
 func obey(ctx context.Context, c *proxmox.Client, p PowerCommand, permit proxmox.PowerPermission) error {
 	if p.Foreign {
-		return c.Gate.PerformPower(ctx, p.guest(), p.Foreign, permit, func(permit proxmox.PowerPermission) error { return obeyForeign(ctx, c, p, permit) })
+		again := false
+		return c.Gate.PerformPower(ctx, p.guest(), p.Foreign, permit, func(permit proxmox.PowerPermission) error {
+			if again { // The attempt before may have met the lock of a backup that has just begun.
+				if _, err := AwaitIdle(ctx, c, proxmox.Guest{VMID: p.VMID, Node: permit.Config().Node}, p.Progress); err != nil {
+					return err
+				}
+			}
+			err := obeyForeign(ctx, c, p, permit)
+			again = apierrors.IsLocked(err) && !apierrors.IsLockTimeout(err)
+			return err
+		})
 	}
 	marker, _ := permit.Config().Marker()
 	guest := proxmox.Guest{Kind: proxmox.KindVM, VMID: p.VMID, Node: permit.Config().Node, UID: marker.UID}
@@ -202,11 +222,11 @@ func awaitPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, p P
 func (p PowerCommand) done(status proxmox.GuestStatus) bool {
 	switch p.Verb {
 	case VerbStop, VerbShutdown:
-		return !status.Running()
+		return !status.IsUp()
 	case VerbPause:
 		return status.Paused()
 	case VerbStart, VerbResume, VerbReboot:
-		return status.Running() && !status.Paused()
+		return status.IsUp() && !status.Paused()
 	}
 	return true
 }
@@ -226,10 +246,12 @@ func CommandContainer(ctx context.Context, c *proxmox.Client, p PowerCommand) er
 	if err != nil {
 		return err
 	}
-	status, err := c.Containers.Status(ctx, guest.Node, p.VMID)
-	if err != nil {
+	a, err := p.awaitIdle(ctx, c, guest)
+	if err != nil || a.Operation != "" {
 		return err
 	}
+	status := a.Status
+	guest.Node = a.Guest.Node
 	if p.Verb == VerbReboot && !status.Running() {
 		return &UnfitError{Command: string(p.Verb), Reason: fmt.Sprintf("container %d does not run", p.VMID)}
 	}

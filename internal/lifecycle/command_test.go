@@ -168,7 +168,7 @@ func TestCommandOfAStranger(t *testing.T) {
 		"shut down": {VerbShutdown, pvetest.Steps(now("running"), pvetest.On(shutdown).With("timeout", "60").With("forceStop", "1").Data(shutdownUPID),
 			pvetest.TaskSteps(shutdownUPID, "OK"), now("stopped"))},
 		"startCall, locked": {VerbStart, pvetest.Steps(now("stopped"), pvetest.On(startCall).Data(qmstart), pvetest.TaskSteps(qmstart, "VM is locked (backup)"),
-			pvetest.Found(pvetest.ForeignHere), ends(startCall, qmstart), now("running"))},
+			pvetest.Found(pvetest.ForeignHere), now("stopped"), ends(startCall, qmstart), now("running"))},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -93,7 +93,7 @@ func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, w
 		switch {
 		case err != nil || status.Status == "":
 			return haWaiting, err
-		case status.Running() == (want == PowerRunning):
+		case status.IsUp() == (want == PowerRunning):
 			return haDone, nil
 		case status.HA.State == proxmox.HAError:
 			return haWaiting, fmt.Errorf("the HA manager failed to have %s %s: it is in HA's error state, which ends when its state in HA is set to disabled", guest, want)

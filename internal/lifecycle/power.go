@@ -31,6 +31,8 @@ type PowerOptions struct {
 	ForceStop bool
 	// Progress receives the lines of the task's log. It may be nil.
 	Progress func(line string)
+
+	wait idleWait
 }
 
 // ErrNoPause says that containers are neither paused nor resumed. PVE has calls for
@@ -39,8 +41,10 @@ type PowerOptions struct {
 var ErrNoPause = errors.New("PVE suspends containers by checkpointing them with CRIU, which it does not ship, so that the call fails; what works is to stop the container")
 
 // Power brings a guest to the power wanted. A guest that has it is left alone.
+// A backup, migration or rollback that could undo the change is waited for.
 // It returns what the gate read before the first call.
 func Power(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, want PowerState, o PowerOptions) (*proxmox.GuestConfig, error) {
+	o.wait = idleWait{tasks: want != PowerRunning, enough: hasPower(want)}
 	switch want {
 	case PowerRunning:
 		used, err := start(ctx, c, guest, own, o)
@@ -62,7 +66,8 @@ func Power(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *pro
 func command(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, o PowerOptions,
 	call func(context.Context, proxmox.PowerPermission) (codec.UPID, error),
 ) (*proxmox.Owned, error) {
-	return c.Gate.Perform(ctx, guest, own, func(own *proxmox.Owned) error {
+	o.wait.progress = o.Progress
+	return o.wait.perform(ctx, c, proxmox.Site{}, guest, own, func(own *proxmox.Owned) error {
 		upid, err := call(ctx, own)
 		if err != nil {
 			return err
@@ -127,7 +132,9 @@ func pause(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *pro
 		}
 	}
 	config := own.Config()
-	status, err := c.VMs.Status(ctx, own.Node(), own.VMID())
+	guest.Node = own.Node()
+	status, err := AwaitIdle(ctx, c, guest, o.Progress)
+	o.wait.tasks = false
 	if err != nil || status.Paused() {
 		return config, err
 	}

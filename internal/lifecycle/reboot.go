@@ -43,7 +43,7 @@ func reboot(
 	ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, asked bool, o PowerOptions,
 ) (*proxmox.GuestConfig, error) {
 	var lost time.Time
-	return perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
+	return performIdle(ctx, c, proxmox.Site{}, guest, own, o.Progress, func(own *proxmox.Owned) error {
 		if !lost.IsZero() {
 			if done, err := rebooted(ctx, c, own, lost, o); done || err != nil {
 				return err

@@ -18,11 +18,23 @@ func script(t *testing.T, steps ...pvetest.Step) *proxmox.Client {
 	return fakeClient(t, pvetest.Play(t, steps...))
 }
 
+// withoutOperations answers [proxmox.Client.Operations] for a node on which no task runs. What is
+// done when one does is tested against the lab.
+func withoutOperations(handler http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.RawQuery != "limit=10000&source=active" {
+			handler.ServeHTTP(w, r)
+			return
+		}
+		_, _ = w.Write([]byte(`{"data":[]}`))
+	})
+}
+
 // fakeClient is a client of a PVE that lives in the handler. It never really
 // sleeps, and makes every call once.
 func fakeClient(t *testing.T, handler http.Handler, change ...func(*proxmox.Options)) *proxmox.Client {
 	t.Helper()
-	endpoint, ca := pvetest.Serve(t, pvetest.Quorate(handler))
+	endpoint, ca := pvetest.Serve(t, pvetest.Quorate(withoutOperations(handler)))
 	o := proxmox.Options{
 		Connection: proxmox.Connection{
 			Endpoint: endpoint, TokenID: "terraform@pve!test", TokenSecret: "11111111-2222-4333-8444-555555555555", CAPEM: ca, Retry: proxmox.RetryPolicy{Patience: 1}, Clock: pvetest.NewIdleClock(),

@@ -99,14 +99,14 @@ func DeleteSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest,
 }
 
 // Rollback brings a guest back to a snapshot, and has it run afterwards if it ran before,
-// for which PVE stops it.
+// for which PVE stops it. A backup or a migration is waited for.
 func Rollback(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name string, progress func(string)) error {
 	service := c.Guests(guest.GuestKind())
-	status, err := service.Status(ctx, guest.Node, guest.VMID)
+	status, err := AwaitIdle(ctx, c, guest, progress)
 	if err != nil {
 		return err
 	}
-	_, err = performAt(ctx, c, proxmox.Site{Node: guest.Node}, guest, nil, func(own *proxmox.Owned) error {
+	_, err = performIdle(ctx, c, proxmox.Site{Node: guest.Node}, guest, nil, progress, func(own *proxmox.Owned) error {
 		if _, exists, err := FindSnapshot(ctx, c, own.Config(), name); err != nil || !exists {
 			return orMissing(err, guest, name)
 		}

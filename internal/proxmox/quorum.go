@@ -44,6 +44,28 @@ type learnt struct {
 	standalone, awaited sync.Map
 	// counted are the nodes as they were last counted, nil for a token that need not count.
 	counted atomic.Pointer[nodeStatuses]
+	// quorate is the last status of a node that had quorum.
+	quorate atomic.Pointer[askedStatus]
+}
+
+type askedStatus struct {
+	status ClusterStatus
+	asked  time.Time
+}
+
+// ProvingStatus is [Client.Proving] for a proof that begins with the cluster's status. That is
+// the one by which the node has just shown its quorum, so that it takes no call of its own.
+func (c *Client) ProvingStatus(ctx context.Context) (context.Context, ClusterStatus, error) {
+	began := c.Clock.Now()
+	ctx = c.Proving(ctx)
+	if err := c.wire.CheckQuorum(ctx); err != nil {
+		return ctx, ClusterStatus{}, err
+	}
+	if last := c.learnt.quorate.Load(); last != nil && !last.asked.Before(began) {
+		return ctx, last.status, nil
+	}
+	status, err := c.Cluster.Status(ctx)
+	return ctx, status, err
 }
 
 // Proving is for calls that something is to be proven by, such as that a guest is
@@ -131,7 +153,9 @@ func (c *Client) readStatus(ctx context.Context, status ClusterStatus, on wire.E
 	if !status.Quorate {
 		all := len(status.Nodes)
 		m.NoQuorum = &apierrors.NoQuorumError{Endpoint: on.Host, Online: all - len(m.Offline), All: all, NoCorosync: len(m.Offline) == 0}
+		return nil
 	}
+	c.learnt.quorate.Store(&askedStatus{status, m.Asked})
 	return nil
 }
 

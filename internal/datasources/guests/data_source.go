@@ -38,6 +38,9 @@ func (m *model) read(ctx context.Context, client *proxmox.Client) error {
 	}
 	listed = slices.DeleteFunc(slices.Clone(listed), func(r proxmox.Resource) bool { return !m.wants(r) })
 	slices.SortFunc(listed, func(a, b proxmox.Resource) int { return a.VMID - b.VMID })
+	for i, r := range listed {
+		listed[i].Status = ownStatus(ctx, client, r)
+	}
 	found := make([]*guest, len(listed))
 	if m.Details.ValueBool() || !m.Marked.IsNull() {
 		err = readAll(ctx, client, listed, found)
@@ -52,6 +55,21 @@ func (m *model) read(ctx context.Context, client *proxmox.Client) error {
 	m.take(found)
 	return m.askHA(ctx, client)
 }
+
+// ownStatus is a guest's own power state. The cluster lists the one that a backup, migration or
+// rollback has given it, and that for some seconds longer.
+func ownStatus(ctx context.Context, client *proxmox.Client, r proxmox.Resource) string {
+	if r.Status == statusUnknown || !proxmox.IsOperationLock(r.Lock) && r.Status != "prelaunch" {
+		return r.Status
+	}
+	a, err := client.Activity(ctx, proxmox.Guest{Kind: proxmox.Kind(r.Type), VMID: r.VMID, Node: r.Node})
+	if err != nil || a.Power == "" {
+		return statusUnknown
+	}
+	return a.Power
+}
+
+const statusUnknown = "unknown"
 
 // askHA adds what HA is asked for, one call for all; a token that may not know
 // that leaves it open.

@@ -52,11 +52,12 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 
 func guestAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
-		"vmid":     computed.Int64("The guest's id."),
-		"kind":     computed.String("`vm` or `container`."),
-		"node":     computed.String("The node that it is on."),
-		"name":     computed.String("Its name; empty for a moment after it was made."),
-		"status":   computed.String("`running`, `stopped`, or `unknown` where its node has not told yet."),
+		"vmid": computed.Int64("The guest's id."),
+		"kind": computed.String("`vm` or `container`."),
+		"node": computed.String("The node that it is on."),
+		"name": computed.String("Its name; empty for a moment after it was made."),
+		"status": computed.String("`running`, `stopped`, or `unknown` where its node has not reported yet. " +
+			"While a backup, migration or rollback has locked the guest, it is the state that the guest has afterwards, or `unknown`."),
 		"pool":     computed.String("Its pool, empty for none."),
 		"tags":     computed.StringList("Its tags."),
 		"ha_state": computed.String("The HA manager's state of it, such as `started` or `ignored`; empty for a guest that HA does not know."),

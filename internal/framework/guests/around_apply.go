@@ -58,6 +58,14 @@ func (a *Apply) keepAround(g *settings.Group) {
 // setHA has HA manage the guest, and waits until that has the power that HA is asked for.
 // Without a state HA takes it over as it is: PVE's default would start one that is stopped.
 func (a *Apply) setHA(ctx context.Context) error {
+	if !a.First {
+		// The state may be of a plan during a backup, and HA must not act on a guest that one has stopped.
+		own, err := lifecycle.SteadyPower(ctx, a.Client, a.Guest, progress(ctx))
+		if err != nil {
+			return fmt.Errorf("have HA manage it: %w", err)
+		}
+		a.reach(own)
+	}
 	power, err := lifecycle.SetHA(ctx, a.Client, a.Guest, func(has map[string]string) (proxmox.ConfigUpdate, error) {
 		update, err := a.compareAround(haGroup, settings.At(haGroup.Name), has, a.Config.Values[haGroup.Name], a.Plan.Values[haGroup.Name])
 		if has == nil && update.Set["state"] == "" {
@@ -72,10 +80,15 @@ func (a *Apply) setHA(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("have HA manage it: %w", err)
 	}
+	a.reach(power)
+	return nil
+}
+
+// reach notes that the guest runs or is stopped, where the apply knew otherwise.
+func (a *Apply) reach(power lifecycle.PowerState) {
 	if power != "" && (power == lifecycle.PowerStopped) != (a.Status() == PowerStopped) {
 		a.reached, a.Started = string(power), power == lifecycle.PowerRunning
 	}
-	return nil
 }
 
 // replicate brings the replication jobs to what is planned. Those that are no longer

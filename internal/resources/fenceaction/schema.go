@@ -55,7 +55,8 @@ func attributes() map[string]schema.Attribute {
 		},
 		"checks": schema.MapAttribute{
 			Computed: true, ElementType: types.BoolType, PlanModifiers: []planmodifier.Map{mapplanmodifier.UseStateForUnknown()},
-			MarkdownDescription: "What was checked for the last proof, and whether it held: `stopped`, `links-down`, `node`, `onboot-off`, `ha`.",
+			MarkdownDescription: "What was checked for the last proof, and whether it held: `stopped`, `links-down`, `node`, `onboot-off`, `ha`; " +
+				"and `not-locked`, as `false`, while a backup, migration or rollback may start a guest.",
 		},
 		"fenced_at": schema.StringAttribute{
 			Computed: true, PlanModifiers: []planmodifier.String{stringplanmodifier.UseStateForUnknown()},

@@ -1,0 +1,99 @@
+package fencing
+
+import (
+	"context"
+	"slices"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+)
+
+// nodeGuest is a guest in its node's list, with the operation that works on it.
+type nodeGuest struct {
+	proxmox.GuestStatus
+
+	kind     proxmox.Kind
+	activity proxmox.Activity
+}
+
+func (g nodeGuest) String() string { return proxmox.NameGuest(g.kind, g.VMID, g.Name, "") }
+
+// nodeGuests lists the guests of a node, live, without templates.
+func nodeGuests(ctx context.Context, c *proxmox.Client, node string) ([]nodeGuest, error) {
+	operations, err := c.Operations(ctx, node)
+	if err != nil {
+		return nil, err
+	}
+	var all []nodeGuest
+	for _, kind := range []proxmox.Kind{proxmox.KindVM, proxmox.KindContainer} {
+		guests, err := c.Guests(kind).List(ctx, node)
+		if err != nil {
+			return nil, err
+		}
+		for _, guest := range slices.DeleteFunc(guests, func(g proxmox.GuestStatus) bool { return bool(g.Template) }) {
+			a, err := c.ActivityOf(ctx, proxmox.Guest{Kind: kind, VMID: guest.VMID, Node: node}, guest, operations)
+			if apierrors.IsNotFound(err) {
+				continue // It has left the node.
+			}
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, nodeGuest{a.Status, kind, a})
+		}
+	}
+	return all, nil
+}
+
+// activityOf reads a VM's activity; with byLock, tasks are listed only for a VM that is locked.
+// That does for a refresh: unlike a container, a VM runs again before its backup unlocks it.
+func activityOf(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, byLock bool) (proxmox.Activity, error) {
+	if !byLock {
+		return c.Activity(ctx, guest)
+	}
+	status, err := c.VMs.Status(ctx, guest.Node, guest.VMID)
+	if err != nil {
+		return proxmox.Activity{}, err
+	}
+	return c.ActivityOf(ctx, guest, status, nil)
+}
+
+// mayStart reports whether an operation will, or may, start a guest that is off.
+func mayStart(a proxmox.Activity) bool { return !a.Status.IsUp() && !a.Steady() }
+
+// isAwaited reports whether that operation is worth waiting for. A lock without a task that the
+// token can see may stay for ever.
+func isAwaited(a proxmox.Activity) bool { return mayStart(a) && !a.Task.IsZero() }
+
+// judgeOperation notes an operation that may start a guest.
+func (p *Proof) judgeOperation(a proxmox.Activity) {
+	if mayStart(a) {
+		p.check(CheckLock, false, Transient, "%s", a)
+	}
+}
+
+// awaitOperations lists the guests of the node when no operation is to start one of them any more,
+// so that a fence that cannot be proven in time stops nothing.
+func (n *nodeFence) awaitOperations(ctx context.Context) ([]nodeGuest, error) {
+	var awaited proxmox.Activity
+	for {
+		guests, err := nodeGuests(ctx, n.c, n.f.Node)
+		switch i := slices.IndexFunc(guests, func(g nodeGuest) bool { return isAwaited(g.activity) }); {
+		case err != nil && (awaited.Operation == "" || ctx.Err() == nil):
+			return nil, refusedBy(CheckVisible, err, "the guests of node %s cannot be listed", n.f.Node)
+		case err != nil:
+		case i < 0:
+			return guests, nil
+		case guests[i].VMID != awaited.Guest.VMID:
+			awaited = guests[i].activity
+			n.f.tell("waiting: %s", awaited)
+		}
+		if err := n.c.Clock.Sleep(ctx, fencePoll); err != nil {
+			return nil, refusedBy(CheckLock, err, "%s, and that has not ended within the timeout", awaited)
+		}
+	}
+}
+
+// isBackedUpStopped reports whether a VM is off and stays so, although its backup has locked it.
+func isBackedUpStopped(a proxmox.Activity) bool {
+	return a.Operation == proxmox.OperationBackup && a.Power == proxmox.StatusStopped
+}
