@@ -16,7 +16,7 @@ import (
 // the gate read before.
 func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, target, storage string, o PowerOptions) (*proxmox.GuestConfig, error) {
 	restarts := false
-	before, err := performAt(ctx, c, proxmox.Site{Node: guest.Node}, guest, own, func(own *proxmox.Owned) error {
+	before, err := performIdle(ctx, c, proxmox.Site{Node: guest.Node}, guest, own, o.Progress, func(own *proxmox.Owned) error {
 		if own.Node() == target {
 			return nil
 		}

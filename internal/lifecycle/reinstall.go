@@ -142,7 +142,7 @@ func (r *reinstallation) replace(ctx context.Context, config *proxmox.GuestConfi
 	if err := r.demandKept(ctx, config); err != nil {
 		return err
 	}
-	status, err := r.c.Containers.Status(ctx, r.guest.Node, r.guest.VMID)
+	status, err := AwaitIdle(ctx, r.c, r.guest, r.spec.Power.Progress)
 	if err != nil {
 		return err
 	}
