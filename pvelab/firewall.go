@@ -4,8 +4,8 @@ import (
 	"crypto/sha1"
 	"encoding/hex"
 	"fmt"
-	"io"
 	"maps"
+	"slices"
 )
 
 // firewallState is what the firewall's endpoints keep in the lab. Nothing
@@ -155,10 +155,16 @@ func cloneEntries(list []firewallEntry) []firewallEntry {
 // firewallDigest is PVE's digest of a list: of what its entries say, in order.
 func firewallDigest(list ...firewallEntry) string {
 	sum := sha1.New()
+	// The buffers are reused: each call that changes a list of thousands needs its digest.
+	var keys []string
+	var text []byte
 	for _, e := range list {
-		for _, k := range sortedKeys(e) {
-			_, _ = io.WriteString(sum, k+":"+e[k]+"\n")
+		keys, text = slices.AppendSeq(keys[:0], maps.Keys(e)), text[:0]
+		slices.Sort(keys)
+		for _, k := range keys {
+			text = append(append(append(append(text, k...), ':'), e[k]...), '\n')
 		}
+		sum.Write(text)
 	}
 	return hex.EncodeToString(sum.Sum(nil))
 }

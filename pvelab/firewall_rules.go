@@ -68,8 +68,8 @@ func (r *ruleList) one(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	shown := entriesAsAPI(*r.rules)[pos]
-	shown["pos"] = c.params.str("pos")
+	shown := (*r.rules)[pos].asAPI()
+	shown["pos"], shown["digest"] = c.params.str("pos"), firewallDigest(*r.rules...)
 	return shown, nil
 }
 
