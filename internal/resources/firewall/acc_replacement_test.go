@@ -1,0 +1,288 @@
+package firewall_test
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/cli"
+	"terraform-provider-proxmox/pvelab"
+)
+
+// The ways of replacing a guest.
+const (
+	byAttribute = "attribute"
+	byFlag      = "flag"
+	byTaint     = "taint"
+	byTrigger   = "trigger"
+	createFirst = "first"
+)
+
+// replacement is a guest with all that can hang on it, and how it is replaced.
+type replacement struct {
+	way, kind string
+	// vmid is 0 for an automatic id.
+	vmid int
+}
+
+func (r replacement) name() string    { return fmt.Sprintf("%s-%s-%d", r.kind, r.way, r.vmid) }
+func (r replacement) address() string { return "proxmox_" + r.kind + "." + r.name() }
+
+// config renders the guest and its dependants in a generation.
+func (r replacement) config(generation int) string {
+	source := 0
+	if r.way == byAttribute || r.way == createFirst {
+		source = generation % 2
+	}
+	body := fmt.Sprintf(`name = "NAME"
+  template = %d
+  storage  = "local-zfs"
+  disks    = { scsi1 = { size_gib = 1 } }`, 9000+source)
+	if r.kind == "container" {
+		body = fmt.Sprintf(`hostname = "NAME"
+  template     = "local:vztmpl/debian-13-standard_13.1-%d_amd64.tar.zst"
+  root_volume  = { storage = "local-zfs", size_gib = 1 }
+  mount_points = { mp0 = { storage = "local-zfs", size_gib = 1, path = "/data" } }`, 1+source)
+	}
+	if r.vmid != 0 {
+		body += fmt.Sprintf("\n  vmid = %d", r.vmid)
+	}
+	body += map[string]string{
+		byTrigger:   "\n  lifecycle { replace_triggered_by = [terraform_data.generation] }",
+		createFirst: "\n  lifecycle { create_before_destroy = true }",
+	}[r.way]
+	return strings.NewReplacer("NAME", r.name(), "KIND", r.kind, "GUEST", r.address()).Replace(`
+resource "proxmox_KIND" "NAME" {
+  ` + body + `
+  node        = "pve1"
+  power       = "stopped"
+  network     = { net0 = { bridge = "vmbr0", firewall = true } }
+  ha          = {}
+  replication = { pve2 = {} }
+  on_destroy  = { purge = true }
+}
+resource "proxmox_firewall" "NAME" {
+  scope   = { KIND = GUEST.vmid }
+  options = { enabled = true, policy_in = "DROP" }
+  ip_sets = { admins = ["10.0.9.0/24"] }
+  rules   = [{ direction = "in", action = "ACCEPT", macro = "SSH", source = "+admins" }]
+}
+resource "proxmox_acl" "NAME" {
+  principal = "@ops"
+  role      = "PVEVMUser"
+  path      = "/vms/${GUEST.vmid}"
+}
+resource "proxmox_ha_rule" "NAME" {
+  name   = "NAME"
+  guests = [GUEST.vmid]
+  nodes  = { pve1 = 1, pve2 = 1 }
+}
+resource "proxmox_backup_job" "NAME" {
+  id       = "NAME"
+  schedule = "02:00"
+  storage  = "local"
+  guests   = [GUEST.vmid]
+}
+resource "proxmox_snapshot" "NAME" {
+  vmid = GUEST.vmid
+  name = "fresh"
+}
+resource "proxmox_snapshot" "NAME-by-uid" {
+  vmid = GUEST.vmid
+  uid  = GUEST.uid
+  name = "pinned"
+}
+`)
+}
+
+// fleet is a configuration of guests that are all replaced in one apply.
+type fleet struct {
+	target     *acctest.Target
+	workspace  *cli.Workspace
+	guests     []replacement
+	generation int
+}
+
+func newFleet(t *testing.T, guests ...replacement) *fleet {
+	t.Helper()
+	target := acctest.OnlyLab(t, "it takes ZFS", pvelab.Options{Speed: 1000})
+	byHand(t, target.Hand, http.MethodPost, "/access/groups", byhand.Params{"groupid": "ops"})
+	// Automatic ids are taken above the highest one in use, and so above the fixed ones.
+	acctest.Must(t, target.Hand.CreateVM(t.Context(), "pve1", 20020, byhand.Params{"name": "unmanaged"}))
+	f := &fleet{target: target, workspace: target.Workspace(t), guests: guests}
+	f.write(t)
+	acctest.MustRun(t, f.workspace, "apply", "-auto-approve")
+	return f
+}
+
+func (f *fleet) write(t *testing.T) {
+	t.Helper()
+	config := f.target.Provider() + fmt.Sprintf("resource \"terraform_data\" \"generation\" { input = %d }\n", f.generation)
+	for _, guest := range f.guests {
+		config += guest.config(f.generation)
+	}
+	acctest.Must(t, f.workspace.Write(config))
+}
+
+// identities are the values of an attribute of the guests, by name.
+func (f *fleet) identities(t *testing.T, attribute string) map[string]string {
+	t.Helper()
+	found := map[string]string{}
+	for _, guest := range f.guests {
+		found[guest.name()] = fmt.Sprint(acctest.Resource(t, f.workspace, guest.address()).Values[attribute])
+	}
+	return found
+}
+
+// next prepares the next generation, and returns the flags of its plan.
+func (f *fleet) next(t *testing.T) (flags []string) {
+	t.Helper()
+	f.generation++
+	f.write(t)
+	for _, guest := range f.guests {
+		switch guest.way {
+		case byFlag:
+			flags = append(flags, "-replace="+guest.address())
+		case byTaint:
+			acctest.MustRun(t, f.workspace, "taint", guest.address())
+		}
+	}
+	return flags
+}
+
+// replace replaces all guests in one apply, and checks the plan's warnings, PVE and the next plan.
+func (f *fleet) replace(t *testing.T, savedPlan bool) {
+	t.Helper()
+	uids, vmids := f.identities(t, "uid"), f.identities(t, "vmid")
+	var plan string
+	if flags := f.next(t); savedPlan {
+		plan = acctest.MustRun(t, f.workspace, append([]string{"plan", "-out=saved"}, flags...)...)
+		acctest.MustRun(t, f.workspace, "apply", "saved")
+	} else {
+		plan = acctest.MustRun(t, f.workspace, append([]string{"apply", "-auto-approve"}, flags...)...)
+	}
+	plan = acctest.Unwrap(plan)
+	newUIDs, newVMIDs := f.identities(t, "uid"), f.identities(t, "vmid")
+	for _, guest := range f.guests {
+		name := guest.name()
+		if newUIDs[name] == uids[name] {
+			t.Errorf("%s was not replaced", name)
+		}
+		who := fmt.Sprintf("%s %q has ", vmids[name], name)
+		for _, warning := range []string{
+			who + "data disks", who + "snapshots", "firewall " + guest.kind + "/" + vmids[name] + " (rules: 1,",
+			"ACL line @ops:PVEVMUser:/vms/" + vmids[name], "HA rule " + name + " (deleted", "backup job " + name + " (deleted",
+		} {
+			if !strings.Contains(plan, warning) {
+				t.Errorf("the plan does not say %q", warning)
+			}
+		}
+		f.wantDependants(t, guest, newVMIDs[name])
+	}
+	acctest.EmptyPlan(t, f.workspace)
+}
+
+// wantDependants asks PVE for all that is configured around a guest.
+func (f *fleet) wantDependants(t *testing.T, guest replacement, vmid string) {
+	t.Helper()
+	hand, path, sid := f.target.Hand, "/nodes/pve1/qemu/"+vmid, "vm:"+vmid
+	if guest.kind == "container" {
+		path, sid = "/nodes/pve1/lxc/"+vmid, "ct:"+vmid
+	}
+	wantRules(t, hand, path+"/firewall", "in ACCEPT SSH +admins")
+	wantOptions(t, hand, path+"/firewall", map[string]string{"enable": "1", "policy_in": "DROP"})
+	for _, want := range []struct {
+		list  string
+		entry map[string]string
+	}{
+		{path + "/firewall/ipset/admins", map[string]string{"cidr": "10.0.9.0/24"}},
+		{path + "/snapshot", map[string]string{"name": "fresh"}},
+		{path + "/snapshot", map[string]string{"name": "pinned"}},
+		{"/access/acl", map[string]string{"path": "/vms/" + vmid, "ugid": "ops", "roleid": "PVEVMUser"}},
+		{"/cluster/ha/resources", map[string]string{"sid": sid}},
+		{"/cluster/ha/rules", map[string]string{"rule": guest.name(), "resources": sid}},
+		{"/cluster/backup", map[string]string{"id": guest.name(), "vmid": vmid}},
+		{"/cluster/replication", map[string]string{"guest": vmid, "target": "pve2"}},
+	} {
+		if !lists(t, hand, want.list, want.entry) {
+			t.Errorf("%s: %s has no %v", guest.name(), want.list, want.entry)
+		}
+	}
+}
+
+// lists reports whether a list of PVE has an entry with these values.
+func lists(t *testing.T, hand *byhand.Hand, path string, want map[string]string) bool {
+	t.Helper()
+	var list []map[string]any
+	acctest.Must(t, hand.Call(t.Context(), http.MethodGet, path, nil, &list))
+	return slices.ContainsFunc(list, func(entry map[string]any) bool {
+		has := map[string]string{}
+		for key := range want {
+			has[key] = fmt.Sprint(entry[key])
+		}
+		return maps.Equal(has, want)
+	})
+}
+
+// TestAccReplacement_dependants replaces VMs and containers, with fixed and automatic ids, in
+// every way. The short round has each way once.
+func TestAccReplacement_dependants(t *testing.T) {
+	t.Parallel()
+	guests := []replacement{{byAttribute, "vm", 20000}, {byFlag, "container", 20001}, {byTaint, "vm", 0}, {byTrigger, "vm", 20002}}
+	if !testing.Short() {
+		guests = nil
+		for _, kind := range []string{"vm", "container"} {
+			guests = append(guests, replacement{createFirst, kind, 0})
+			for _, way := range []string{byAttribute, byFlag, byTaint, byTrigger} {
+				guests = append(guests, replacement{way, kind, 20000 + len(guests)}, replacement{way, kind, 0})
+			}
+		}
+	}
+	f := newFleet(t, guests...)
+	f.replace(t, true)
+	if !testing.Short() {
+		f.replace(t, false)
+	}
+}
+
+// TestAccReplacement_automaticIDUsedAgain: at apply, the dependants' configuration turns out to
+// be what their state has.
+func TestAccReplacement_automaticIDUsedAgain(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, replacement{byFlag, "vm", 0})
+	before := f.identities(t, "vmid")
+	f.replace(t, false)
+	if after := f.identities(t, "vmid"); !maps.Equal(before, after) {
+		t.Errorf("the id was not used again: %v, then %v", before, after)
+	}
+
+	// A destruction names only what the configuration does not destroy itself.
+	vmid := before[f.guests[0].name()]
+	byHand(t, f.target.Hand, http.MethodPut, "/access/acl", byhand.Params{"path": "/vms/" + vmid, "groups": "ops", "roles": "PVEAuditor"})
+	plan := acctest.Unwrap(acctest.MustRun(t, f.workspace, "plan", "-destroy"))
+	acctest.Says(t, plan, "has data disks", "scsi1: local-zfs:vm-"+vmid, "ACL line @ops:PVEAuditor:/vms/"+vmid)
+	for _, managed := range []string{"- firewall vm/", "ACL line @ops:PVEVMUser", "- HA rule", "- backup job", "scsi0: local-zfs"} {
+		if strings.Contains(plan, managed) {
+			t.Errorf("the plan warns of %q", managed)
+		}
+	}
+}
+
+// TestAccReplacement_fixedIDCreateBeforeDestroy cannot succeed, and fails with nothing destroyed.
+func TestAccReplacement_fixedIDCreateBeforeDestroy(t *testing.T) {
+	t.Parallel()
+	guest := replacement{createFirst, "vm", 20000}
+	f := newFleet(t, guest)
+	f.next(t)
+	output, err := f.workspace.Apply(t.Context())
+	if err == nil {
+		t.Fatalf("the apply succeeded:\n%s", output)
+	}
+	acctest.Says(t, output, "the id is taken", "remove create_before_destroy")
+	f.wantDependants(t, guest, "20000")
+}
