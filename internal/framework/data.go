@@ -42,8 +42,16 @@ type ProviderData struct {
 	// claims are the objects that this run was planned to make.
 	claims sync.Map
 	// held are the objects that this run has read for its resources.
-	held   sync.Map
+	held sync.Map
+	// perRun are the values of [PerRun], by type.
+	perRun sync.Map
 	quorum quorum
+}
+
+// PerRun is the one value of a type that all resources of a run share, zero at first.
+func PerRun[T any](d *ProviderData) *T {
+	value, _ := d.perRun.LoadOrStore((*T)(nil), new(T))
+	return value.(*T)
 }
 
 // Claim reports whether no other resource of this run was planned to make the object.

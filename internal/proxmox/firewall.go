@@ -3,6 +3,7 @@ package proxmox
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -159,6 +160,19 @@ func (s *FirewallService) Rules(ctx context.Context, scope FirewallScope) (Firew
 	digest, err := s.list(ctx, scope.path("rules"), &list.Rules)
 	list.Digest = digest
 	return list, err
+}
+
+// Rule reads the rule at a position, and the digest of the whole list.
+func (s *FirewallService) Rule(ctx context.Context, scope FirewallScope, position int) (rule FirewallRule, digest string, err error) {
+	var raw json.RawMessage
+	if err := s.c.get(ctx, scope.path("rules", strconv.Itoa(position)), nil, &raw); err != nil {
+		return rule, "", err
+	}
+	var list struct {
+		Digest string `json:"digest"`
+	}
+	err = errors.Join(json.Unmarshal(raw, &rule), json.Unmarshal(raw, &list))
+	return rule, list.Digest, err
 }
 
 // list reads a list whose entries carry the digest of all.

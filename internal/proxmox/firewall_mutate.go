@@ -117,6 +117,9 @@ func (s *FirewallService) change(ctx context.Context, p FirewallPermission, scop
 	if err != nil {
 		return err
 	}
+	if params.Get(digestParam) == "" {
+		params.Del(digestParam)
+	}
 	return s.c.call(granted.guard(ctx, params), method, scope.path(rest...), params, nil)
 }
 

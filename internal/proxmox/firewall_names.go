@@ -50,14 +50,28 @@ func (n FirewallName) String() string {
 	return map[string]string{nameOfSet: "the IP set ", nameOfAlias: "the alias ", nameOfGroup: "the security group "}[n.Kind] + n.Name
 }
 
-// Means reports whether a name in a rule can mean one that there is. PVE knows aliases
-// in any case.
-func (n FirewallName) Means(there FirewallName) bool {
-	return n.Kind == there.Kind && strings.EqualFold(n.Name, there.Name) && (n.Scope == "" || n.Scope == there.Scope)
+// FirewallNames are names that there are, indexed by how a rule can write them.
+type FirewallNames map[FirewallName]bool
+
+// IndexNames indexes names that there are.
+func IndexNames(there []FirewallName) FirewallNames {
+	index := make(FirewallNames, len(there))
+	for _, name := range there {
+		index[name.folded(name.Scope)], index[name.folded("")] = true, true
+	}
+	return index
 }
 
-// MeansAny reports whether a name in a rule can mean one of some.
-func (n FirewallName) MeansAny(there []FirewallName) bool { return slices.ContainsFunc(there, n.Means) }
+// Has reports whether a name in a rule can mean one of them.
+func (index FirewallNames) Has(name FirewallName) bool { return index[name.folded(name.Scope)] }
+
+// MeansAny is [FirewallNames.Has] for a single name.
+func (n FirewallName) MeansAny(there []FirewallName) bool { return IndexNames(there).Has(n) }
+
+// folded is the name in lower case, in a scope. PVE knows aliases in any case.
+func (n FirewallName) folded(scope string) FirewallName {
+	return FirewallName{n.Kind, strings.ToLower(n.Name), scope}
+}
 
 var nameReference = regexp.MustCompile(`^(\+?)(?:(guest|dc|sdn)/)?([A-Za-z][A-Za-z0-9_-]+)$`)
 
@@ -189,7 +203,8 @@ func (s *FirewallService) namesUsed(ctx context.Context, scope FirewallScope, na
 		}
 		has = append(has, members...)
 	}
-	has = slices.DeleteFunc(has, func(in FirewallName) bool { return !in.MeansAny(names) })
+	sought := IndexNames(names)
+	has = slices.DeleteFunc(has, func(in FirewallName) bool { return !sought.Has(in) })
 	if len(has) > 0 && scope.OfGuest() {
 		there, err := s.Names(ctx, scope)
 		if err != nil {
@@ -197,11 +212,15 @@ func (s *FirewallService) namesUsed(ctx context.Context, scope FirewallScope, na
 		}
 		// Where the rule does not say which is meant, the guest's own is, and without it
 		// the cluster's.
-		others := slices.DeleteFunc(there, func(name FirewallName) bool { return name.Scope == names[0].Scope })
-		has = slices.DeleteFunc(has, func(in FirewallName) bool { return in.Scope == "" && in.MeansAny(others) })
+		others := IndexNames(slices.DeleteFunc(there, func(name FirewallName) bool { return name.Scope == names[0].Scope }))
+		has = slices.DeleteFunc(has, func(in FirewallName) bool { return in.Scope == "" && others.Has(in) })
+	}
+	written := make(map[FirewallName]bool, len(has))
+	for _, in := range has {
+		written[in.folded(in.Scope)] = true
 	}
 	return slices.DeleteFunc(slices.Clone(names), func(name FirewallName) bool {
-		return !slices.ContainsFunc(has, func(in FirewallName) bool { return in.Means(name) })
+		return !written[name.folded(name.Scope)] && !written[name.folded("")]
 	}), nil
 }
 

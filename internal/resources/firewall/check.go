@@ -3,6 +3,7 @@ package firewall
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
 // check is a plan being checked.
@@ -38,7 +40,8 @@ func (c *check) run(ctx context.Context, data *framework.ProviderData, creates b
 	c.guest(ctx)
 	c.privileges(ctx)
 	c.names(ctx)
-	c.lockout(ctx)
+	c.inUse(ctx)
+	c.lockout(ctx, framework.PerRun[plannedDefinitions](data), creates)
 	c.nodeLockout(ctx)
 	if creates {
 		c.takeover(ctx)
@@ -132,8 +135,9 @@ func (c *check) takeover(ctx context.Context) {
 		return
 	}
 	var foreign int
+	wanted := positions(c.want.rules)
 	for _, rule := range has.Rules {
-		if !slices.Contains(c.want.rules, rule) {
+		if _, stays := wanted[rule]; !stays {
 			foreign++
 		}
 	}
@@ -166,19 +170,34 @@ func (c *check) nodeLockout(ctx context.Context) {
 }
 
 // lockout warns where the cluster's firewall is to be in force and is not seen to let
-// the provider, and SSH, in. It is the apply that refuses it: a plan that fails would
-// stop a destruction, too.
-func (c *check) lockout(ctx context.Context) {
-	if !c.complete() {
+// the provider, and SSH, in. Where this resource enables it, the apply refuses that: a plan
+// that fails would stop a destruction, too.
+func (c *check) lockout(ctx context.Context, run *plannedDefinitions, creates bool) {
+	isGroup := c.scope.Kind == proxmox.FirewallGroup
+	if !isGroup && c.scope.Kind != proxmox.FirewallCluster {
 		return
 	}
-	why, err := c.lockedOut(ctx)
-	if err != nil {
+	run.add(c.defined(), !c.complete() || isGroup && c.planned.marker() != "")
+	if isGroup && creates || c.planned.AcceptRisk.ValueBool() {
+		return
+	}
+	planned, undecided := run.merged()
+	if undecided {
+		return
+	}
+	enables, judge := c.want.options[keyEnable] == "1", c.narrows
+	if enables {
+		judge = c.lockedOut
+	}
+	switch why, err := judge(ctx, planned); {
+	case err != nil && (enables || !apierrors.IsPermission(err)):
 		framework.AddWarning(c.diags, "see whether the cluster's firewall locks the provider out", err)
-		return
-	}
-	if why != "" {
+	case why != "" && enables:
 		c.diags.AddAttributeWarning(path.Root("options").AtName("enabled"), lockedOut, "The apply will refuse it. "+why)
+	case why != "":
+		c.diags.AddWarning("This change of the cluster's firewall may lock the provider out",
+			fmt.Sprintf("The firewall is enabled, and after the change of %s %s. Keep the address in the rule, IP set or alias that lets it in, "+
+				"or open the other way in an earlier apply. If something else keeps the nodes reachable, set accept_lockout_risk = true.", c.scope, why))
 	}
 }
 
@@ -186,27 +205,28 @@ const lockedOut = "The cluster's firewall would lock the provider out"
 
 // lockedOut tells why the cluster's firewall would lock the provider out, and what to
 // do; "" if it is seen not to, or the risk is accepted.
-func (c *check) lockedOut(ctx context.Context) (why string, err error) {
+func (c *check) lockedOut(ctx context.Context, planned definitions) (why string, err error) {
 	if c.scope.Kind != proxmox.FirewallCluster || c.want.options[keyEnable] != "1" || c.planned.AcceptRisk.ValueBool() {
 		return "", nil
 	}
 	why = "the provider's own address is not known"
 	from, err := c.client.LocalAddress(ctx)
 	if err == nil {
-		why, err = c.closed(ctx, from)
+		why, err = c.closed(ctx, from, planned)
 	}
 	if err != nil || why == "" {
 		return "", err
 	}
 	return fmt.Sprintf("It is switched on for all nodes at once, and %s.\n\n"+
 		"Add a rule that accepts TCP ports 8006 and 22 from there, before any that refuses them, or put the address into the set `management`, which PVE lets in where no rule refuses it. "+
+		"Where another resource configures the rule, set, alias or security group, this one has to depend on it (depends_on). "+
 		"If something else keeps the nodes reachable, say accept_lockout_risk = true.", why), nil
 }
 
 // staysOpen refuses, before anything is changed, what would lock the provider out.
 func (j *job) staysOpen(ctx context.Context, planned, state model) bool {
 	c := check{client: j.client, planned: planned, state: state, scope: j.scope, want: j.want, diags: j.diags}
-	why, err := c.lockedOut(ctx)
+	why, err := c.lockedOut(ctx, newDefinitions())
 	framework.AddError(j.diags, "see whether the cluster's firewall locks the provider out", err)
 	if why != "" {
 		j.diags.AddAttributeError(path.Root("options").AtName("enabled"), lockedOut, "Nothing was changed. "+why)
@@ -217,24 +237,20 @@ func (j *job) staysOpen(ctx context.Context, planned, state model) bool {
 // complete reports whether all is known that decides about the nodes.
 func (c *check) complete() bool {
 	values := []attr.Value{c.planned.Rules, c.planned.IPSets, c.planned.Aliases, c.planned.Options}
-	for _, value := range values {
-		if value.IsUnknown() {
-			return false
-		}
-	}
-	for _, rule := range c.planned.Rules.Elements() {
-		if object, ok := rule.(types.Object); ok && !wholly(object) {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(values, hasUnknown)
 }
 
-func wholly(object types.Object) bool {
-	for _, value := range object.Attributes() {
-		if value.IsUnknown() {
-			return false
-		}
+// hasUnknown reports whether a value, or any within it, is unknown.
+func hasUnknown(value attr.Value) bool {
+	switch value := value.(type) {
+	case types.List:
+		return value.IsUnknown() || slices.ContainsFunc(value.Elements(), hasUnknown)
+	case types.Set:
+		return value.IsUnknown() || slices.ContainsFunc(value.Elements(), hasUnknown)
+	case types.Map:
+		return value.IsUnknown() || slices.ContainsFunc(slices.Collect(maps.Values(value.Elements())), hasUnknown)
+	case types.Object:
+		return value.IsUnknown() || slices.ContainsFunc(slices.Collect(maps.Values(value.Attributes())), hasUnknown)
 	}
-	return !object.IsUnknown()
+	return value.IsUnknown()
 }

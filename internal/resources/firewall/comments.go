@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
@@ -60,14 +61,14 @@ func (c current) allComments(ofSets map[string]string) map[string]string {
 }
 
 // comments refuses comments on what is not configured. Without known, names may still come.
-func (v *validation) comments(known bool) {
+func (v *validation) comments(want ruleset, known bool) {
 	if v.model.Comments.IsNull() {
 		return
 	}
-	want, written, seen := v.model.ruleset(), knownTexts(v.model.Comments), map[subject]bool{}
+	written, seen := knownTexts(v.model.Comments), map[subject]bool{}
 	for _, key := range names(want.comments, nil) {
 		at, on := path.Root("comments").AtMapKey(key), subjectOf(key)
-		v.warnDropped(at, written[key])
+		v.stored(at, written[key])
 		switch wrong := checkComment(written[key]); {
 		case wrong != "":
 			v.refuse(at, wrong)
@@ -80,8 +81,13 @@ func (v *validation) comments(known bool) {
 	}
 }
 
-// warnDropped warns of a comment that PVE does not store.
-func (v *validation) warnDropped(at path.Path, comment string) {
+// stored checks that PVE stores a comment at the end of a line as it is written.
+func (v *validation) stored(at path.Path, comment string) {
+	// PVE trims the line before it decodes it, and takes this byte for a no-break space.
+	if strings.HasSuffix(comment, "\xa0") && comment == strings.TrimSpace(comment) {
+		last, _ := utf8.DecodeLastRuneInString(comment)
+		v.refuse(at, fmt.Sprintf("ends with %q, which PVE damages at the end of a line: add another character after it, such as a full stop", last))
+	}
 	if plainComment(comment) != comment {
 		v.diags.AddAttributeWarning(at, `Proxmox VE does not store the firewall comment "0"`,
 			fmt.Sprintf(`%s is "0", which PVE takes for no comment. This causes no diff. To see a comment in PVE, use another text, such as "rule 0".`, at))
@@ -133,7 +139,10 @@ func (j *job) writeComment(ctx context.Context, on subject, comment string) erro
 	case on.member != "":
 		return j.editMember(ctx, on.set, on.member, func(member *proxmox.FirewallMember) { member.Comment = comment })
 	}
-	_, digest, err := j.client.Firewall.Sets(ctx, j.scope)
+	digest, err := digestOf(len(j.want.sets), func() (string, error) {
+		_, digest, err := j.client.Firewall.Sets(ctx, j.scope)
+		return digest, err
+	})
 	if err != nil {
 		return err
 	}

@@ -33,19 +33,24 @@ func referenceOf(end string) string {
 // usage is what rules do by a name.
 type usage struct{ allows, refuses bool }
 
-// usage looks at the rules that are and that are to be. What filters a network
-// device's senders allows; of the cluster's names it is taken that they do.
-func (j *job) usage(name string) usage {
-	var found usage
-	for _, list := range [][]proxmox.FirewallRule{j.cur.rules.Rules, j.want.rules} {
-		for _, rule := range list {
-			if !rule.Enabled || referenceOf(rule.Source) != name && referenceOf(rule.Destination) != name {
-				continue
-			}
-			found.allows = found.allows || rule.Action == accepts
-			found.refuses = found.refuses || rule.Action != accepts
+// usages are what the rules that are and that are to be do, by name.
+func (j *job) usages() map[string]usage {
+	all := map[string]usage{}
+	for _, rule := range slices.Concat(j.cur.rules.Rules, j.want.rules) {
+		if !rule.Enabled {
+			continue
+		}
+		for _, name := range []string{referenceOf(rule.Source), referenceOf(rule.Destination)} {
+			all[name] = usage{allows: all[name].allows || rule.Action == accepts, refuses: all[name].refuses || rule.Action != accepts}
 		}
 	}
+	return all
+}
+
+// usage is what a name does. What filters a network device's senders allows; of the cluster's
+// names it is taken that they do.
+func (j *job) usage(name string, byRules map[string]usage) usage {
+	found := byRules[name]
 	if strings.HasPrefix(name, "+"+filterSet) || !found.refuses && !j.scope.OfGuest() {
 		found.allows = true
 	}
@@ -101,9 +106,10 @@ func (all nameChanges) mixed() map[string]bool {
 // nameChanges are the changes of names that exist.
 func (j *job) nameChanges() nameChanges {
 	var all nameChanges
+	usages := j.usages()
 	for _, name := range j.want.names() {
 		if has, exists := j.cur.sets[name]; exists {
-			all = append(all, j.memberChanges(name, has)...)
+			all = append(all, j.memberChanges(name, has, j.usage("+"+name, usages))...)
 		}
 	}
 	for name, cidr := range j.want.aliases {
@@ -111,16 +117,15 @@ func (j *job) nameChanges() nameChanges {
 		if !exists || has.CIDR == cidr {
 			continue
 		}
-		change := nameChange{name: referenceOf(name), usage: j.usage(referenceOf(name)), do: updateAlias(name, cidr)}
+		change := nameChange{name: referenceOf(name), usage: j.usage(referenceOf(name), usages), do: updateAlias(name, cidr)}
 		change.grows, change.shrinks = !plan.Contains(has.CIDR, cidr), !plan.Contains(cidr, has.CIDR)
 		all = append(all, change)
 	}
 	return all
 }
 
-func (j *job) memberChanges(set string, has map[string]proxmox.FirewallMember) nameChanges {
+func (j *job) memberChanges(set string, has map[string]proxmox.FirewallMember, use usage) nameChanges {
 	var all nameChanges
-	use := j.usage("+" + set)
 	add := func(grows bool, do func(context.Context, *job) error) {
 		all = append(all, nameChange{name: "+" + set, grows: grows, shrinks: !grows, usage: use, do: do})
 	}
@@ -156,9 +161,13 @@ func updateMember(set, cidr string, except bool) func(context.Context, *job) err
 	}
 }
 
+func (j *job) memberDigest(ctx context.Context, set string) (string, error) {
+	return digestOf(len(j.cur.sets[set]), func() (string, error) { return j.readSet(ctx, set) })
+}
+
 // editMember reads a member and writes it back: PVE forgets what a change leaves out.
 func (j *job) editMember(ctx context.Context, set, cidr string, edit func(*proxmox.FirewallMember)) error {
-	digest, err := j.readSet(ctx, set)
+	digest, err := j.memberDigest(ctx, set)
 	if err != nil {
 		return err
 	}
@@ -167,6 +176,7 @@ func (j *job) editMember(ctx context.Context, set, cidr string, edit func(*proxm
 		return errMoved
 	}
 	edit(&member)
+	j.cur.sets[set][cidr] = member
 	return j.change(ctx, func(p proxmox.FirewallPermission) error {
 		return j.client.Firewall.UpdateMember(ctx, p, j.scope, set, member, digest)
 	})
@@ -174,7 +184,7 @@ func (j *job) editMember(ctx context.Context, set, cidr string, edit func(*proxm
 
 func removeMember(set, cidr string) func(context.Context, *job) error {
 	return func(ctx context.Context, j *job) error {
-		digest, err := j.readSet(ctx, set)
+		digest, err := j.memberDigest(ctx, set)
 		if err != nil {
 			return err
 		}
@@ -192,7 +202,7 @@ func updateAlias(name, cidr string) func(context.Context, *job) error {
 
 // editAlias is [job.editMember] for an alias.
 func (j *job) editAlias(ctx context.Context, name string, edit func(*proxmox.FirewallAlias)) error {
-	digest, err := j.aliasDigest(ctx)
+	digest, err := digestOf(len(j.cur.aliases), func() (string, error) { return j.aliasDigest(ctx) })
 	if err != nil {
 		return err
 	}
@@ -201,6 +211,7 @@ func (j *job) editAlias(ctx context.Context, name string, edit func(*proxmox.Fir
 		return errMoved
 	}
 	edit(&alias)
+	j.cur.aliases[name] = alias
 	return j.change(ctx, func(p proxmox.FirewallPermission) error {
 		return j.client.Firewall.UpdateAlias(ctx, p, j.scope, alias, digest)
 	})
@@ -287,9 +298,10 @@ func (j *job) makeSet(ctx context.Context, name string) error {
 func (j *job) dropNames(ctx context.Context) error {
 	j.kept = nil
 	var sets, aliases []proxmox.FirewallName
+	wanted := proxmox.IndexNames(j.want.defines(j.scope))
 	for _, name := range j.was.defines(j.scope) {
 		switch {
-		case !j.isThere(name) || slices.Contains(j.want.defines(j.scope), name):
+		case !j.isThere(name) || wanted.Has(name):
 		case name.IsSet():
 			sets = append(sets, name)
 		default:
@@ -343,7 +355,7 @@ func (j *job) drop(ctx context.Context, name proxmox.FirewallName) error {
 		}
 		return err
 	}
-	digest, err := j.aliasDigest(ctx)
+	digest, err := digestOf(len(j.cur.aliases), func() (string, error) { return j.aliasDigest(ctx) })
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package firewall
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -22,23 +23,77 @@ var entrances = []struct {
 // no rule decides: pve-firewall judges it after the rules and before the policy.
 const managementSet = "management"
 
-// closed tells why the planned firewall may lock out who comes from an address,
-// or "".
-func (c *check) closed(ctx context.Context, from netip.Addr) (why string, err error) {
-	lists := [][]proxmox.FirewallRule{c.want.rules}
-	if !c.want.managed || c.planned.marker() != "" {
-		has, err := plainRules(ctx, c.client, c.scope)
-		if err != nil {
-			return "", err
-		}
-		lists = c.results(has.Rules)
+// closed tells why the planned firewall may lock out who comes from an address, or "". What
+// other resources have planned counts as done; all else is read from PVE, unless the resource
+// alone is seen to keep the way open.
+func (c *check) closed(ctx context.Context, from netip.Addr, planned definitions) (why string, err error) {
+	lists, err := c.clusterRules(ctx)
+	if err != nil {
+		return "", err
+	}
+	if !slices.ContainsFunc(lists, func(rules []proxmox.FirewallRule) bool { return c.shut(from, rules) != "" }) {
+		return "", nil
+	}
+	planned.put(c.defined())
+	if err := planned.fillOptions(ctx, c.client); err != nil {
+		return "", err
+	}
+	return planned.closed(ctx, c.client, from, lists...)
+}
+
+// closed tells why one of some lists of the cluster's rules may lock out who comes from an
+// address, or "".
+func (d definitions) closed(ctx context.Context, client *proxmox.Client, from netip.Addr, lists ...[]proxmox.FirewallRule) (why string, err error) {
+	if err := d.fill(ctx, client, lists...); err != nil {
+		return "", err
 	}
 	for _, rules := range lists {
-		if why := c.shut(from, rules); why != "" {
+		if why := d.shut(from, rules); why != "" {
 			return why, nil
 		}
 	}
 	return "", nil
+}
+
+// clusterRules are the lists that the cluster may have after the apply.
+func (c *check) clusterRules(ctx context.Context) ([][]proxmox.FirewallRule, error) {
+	if c.want.managed && c.planned.marker() == "" {
+		return [][]proxmox.FirewallRule{c.want.rules}, nil
+	}
+	has, err := plainRules(ctx, c.client, c.scope)
+	return c.results(has.Rules), err
+}
+
+// narrows tells why the plan closes the way that a cluster's firewall, which is enabled
+// elsewhere, is seen to keep open; "" where it does not.
+func (c *check) narrows(ctx context.Context, planned definitions) (why string, err error) {
+	now := newDefinitions()
+	if err := now.fillOptions(ctx, c.client); err != nil || now.options[keyEnable] != "1" {
+		return "", err
+	}
+	after := newDefinitions()
+	maps.Copy(after.options, now.options)
+	if after.put(planned); after.options[keyEnable] != "1" {
+		return "", nil
+	}
+	from, err := c.client.LocalAddress(ctx)
+	if err != nil {
+		return "", err
+	}
+	has, err := plainRules(ctx, c.client, proxmox.FirewallScope{Kind: proxmox.FirewallCluster})
+	if err != nil {
+		return "", err
+	}
+	if why, err := now.closed(ctx, c.client, from, has.Rules); err != nil || why != "" {
+		return "", err
+	}
+	lists := [][]proxmox.FirewallRule{has.Rules}
+	if c.scope.Kind == proxmox.FirewallCluster {
+		if lists, err = c.clusterRules(ctx); err != nil {
+			return "", err
+		}
+	}
+	return after.closed(ctx, c.client, from, lists...)
 }
 
 // results are the lists that the plan may make of one with rules of others. How
@@ -56,24 +111,25 @@ func (c *check) results(has []proxmox.FirewallRule) [][]proxmox.FirewallRule {
 	var lists [][]proxmox.FirewallRule
 	for _, o := range []plan.Options{{}, {Live: true, Exact: true}} {
 		o.Owned = own.has
-		list := has
+		list := plan.NewList(has)
 		for _, step := range plan.Rules(has, c.want.rules, o) {
-			list = step.Apply(list)
+			list.Apply(step)
 		}
-		lists = append(lists, list)
+		lists = append(lists, list.Rules())
 	}
 	return lists
 }
 
-// shut tells why a list of rules, with what else is planned, may lock out who
-// comes from an address, or "".
+// shut is [definitions.shut] with what the resource itself configures.
 func (c *check) shut(from netip.Addr, rules []proxmox.FirewallRule) string {
-	a := approach{from: from, sets: c.want.sets, aliases: make(map[string]string, len(c.want.aliases))}
-	for name, cidr := range c.want.aliases {
-		a.aliases[strings.ToLower(name)] = cidr
-	}
-	otherwise := c.want.options["policy_in"]
-	if a.among(c.want.sets[managementSet]) == surely {
+	return c.defined().shut(from, rules)
+}
+
+// shut tells why a list of rules may lock out who comes from an address, or "".
+func (d definitions) shut(from netip.Addr, rules []proxmox.FirewallRule) string {
+	a, rules := approach{from: from, sets: d.sets, aliases: d.aliases}, d.expand(rules)
+	otherwise := d.options["policy_in"]
+	if a.among(d.sets[managementSet]) == surely {
 		otherwise = accepts
 	}
 	for _, entrance := range entrances {
@@ -104,8 +160,8 @@ const (
 	surely
 )
 
-// open reports whether the rules surely let it in. A security group may refuse
-// it, a name that is not configured here may mean anything.
+// open reports whether the rules surely let it in. A security group that is left
+// among them may refuse it, and a name that is not known may mean anything.
 func (a approach) open(rules []proxmox.FirewallRule, policy string) bool {
 	for _, rule := range rules {
 		if !rule.Enabled || rule.Type != directionIn && rule.Type != directionGroup {
@@ -168,14 +224,14 @@ func (a approach) sender(end string) likelihood {
 	case end == "":
 		return surely
 	case strings.HasPrefix(name, "+"):
-		set, ours := a.sets[name[1:]]
-		if !ours {
+		set := a.sets[name[1:]]
+		if set == nil {
 			return perhaps
 		}
 		return a.among(set)
 	case name != "":
-		cidr, ours := a.aliases[name]
-		if !ours {
+		cidr := a.aliases[name]
+		if cidr == "" {
 			return perhaps
 		}
 		return a.in(cidr)

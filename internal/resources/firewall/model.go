@@ -285,8 +285,9 @@ func renewed[T any](of attr.Type, m types.Map, had, has map[string]T, value func
 // takeRules keeps rules that there still are as they are spelled.
 func (m *model) takeRules(had, has []proxmox.FirewallRule) {
 	spelled, values := m.Rules.Elements(), make([]attr.Value, len(has))
+	before := positions(had)
 	for i, rule := range has {
-		if at := slices.Index(had, rule); at >= 0 {
+		if at, stays := before[rule]; stays {
 			values[i] = spelled[at]
 			continue
 		}

@@ -155,9 +155,11 @@ func (d *draft) keepEnabled(want, was []proxmox.FirewallRule) {
 		return
 	}
 	rules = slices.Clone(rules)
+	had := positions(was)
 	for i, rule := range want {
-		at, attributes := slices.Index(was, rule), fields(rules[i])
-		if at < 0 || !attributes["enabled"].IsNull() {
+		at, stays := had[rule]
+		attributes := fields(rules[i])
+		if !stays || !attributes["enabled"].IsNull() {
 			continue
 		}
 		attributes["enabled"] = fields(before[at])["enabled"]

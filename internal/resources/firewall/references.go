@@ -50,8 +50,7 @@ func (r ruleset) mentions() []proxmox.FirewallName {
 // is there one that stays. The token may not be allowed to see that; then it is PVE
 // that tells.
 func missing(ctx context.Context, client *proxmox.Client, scope proxmox.FirewallScope, want, was ruleset) ([]proxmox.FirewallName, error) {
-	own := want.defines(scope)
-	open := slices.DeleteFunc(want.mentions(), func(name proxmox.FirewallName) bool { return name.MeansAny(own) })
+	open := slices.DeleteFunc(want.mentions(), proxmox.IndexNames(want.defines(scope)).Has)
 	if len(open) == 0 {
 		return nil, nil
 	}
@@ -59,9 +58,8 @@ func missing(ctx context.Context, client *proxmox.Client, scope proxmox.Firewall
 	if apierrors.IsPermission(err) {
 		return nil, nil
 	}
-	gone := was.defines(scope)
-	there = slices.DeleteFunc(there, func(name proxmox.FirewallName) bool { return name.MeansAny(gone) })
-	return slices.DeleteFunc(open, func(name proxmox.FirewallName) bool { return name.MeansAny(there) }), err
+	there = slices.DeleteFunc(there, proxmox.IndexNames(was.defines(scope)).Has)
+	return slices.DeleteFunc(open, proxmox.IndexNames(there).Has), err
 }
 
 // checkNames refuses rules that name what will not be there, before anything is
@@ -80,27 +78,33 @@ type missingError []proxmox.FirewallName
 
 func (e missingError) Error() string {
 	return "Its rules or IP sets name " + join(e) + ", which does not exist or is to be removed. Nothing was changed.\n\n" +
-		"Configure it as well. Where another resource makes it, let this one depend on that one (depends_on)."
+		"Configure it as well. Where another resource makes it, let this one depend on that one (depends_on). " +
+		"If that is a cycle, because the cluster's rules use a security group that uses the cluster's IP sets or aliases, split the cluster's firewall in two resources with scope = { cluster = true }: " +
+		"one with ip_sets and aliases, on which the group depends, and one with rules and options, which depends on the group."
 }
 
 func join(names []proxmox.FirewallName) string {
 	var texts []string
+	seen := map[string]bool{}
 	for _, name := range names {
-		if !slices.Contains(texts, name.String()) {
-			texts = append(texts, name.String())
+		if text := name.String(); !seen[text] {
+			texts, seen[text] = append(texts, text), true
 		}
 	}
 	return strings.Join(texts, " and ")
+}
+
+// removed are the IP sets and aliases that the plan takes away.
+func (c *check) removed(was ruleset) []proxmox.FirewallName {
+	return slices.DeleteFunc(was.defines(c.scope), proxmox.IndexNames(c.want.defines(c.scope)).Has)
 }
 
 // names refuses rules that name what the same plan takes away. Whatever else is missing
 // may be made by then.
 func (c *check) names(ctx context.Context) {
 	was := c.state.ruleset()
-	gone := was.defines(c.scope)
-	own := c.want.defines(c.scope)
-	gone = slices.DeleteFunc(gone, func(name proxmox.FirewallName) bool { return name.MeansAny(own) })
-	if !c.complete() || !slices.ContainsFunc(c.want.mentions(), func(name proxmox.FirewallName) bool { return name.MeansAny(gone) }) {
+	gone := proxmox.IndexNames(c.removed(was))
+	if !c.complete() || !slices.ContainsFunc(c.want.mentions(), gone.Has) {
 		return
 	}
 	names, err := missing(ctx, c.client, c.scope, c.want, was)
@@ -108,7 +112,7 @@ func (c *check) names(ctx context.Context) {
 		framework.AddWarning(c.diags, "see whether what the rules name stays", err)
 		return
 	}
-	names = slices.DeleteFunc(names, func(name proxmox.FirewallName) bool { return !name.MeansAny(gone) })
+	names = slices.DeleteFunc(names, func(name proxmox.FirewallName) bool { return !gone.Has(name) })
 	if len(names) > 0 {
 		c.diags.AddAttributeError(path.Root("rules"), "Rules name what the plan removes",
 			fmt.Sprintf("The rules or IP sets of %s still name %s. Take it out of them as well, or leave it configured.", c.scope, join(names)))

@@ -99,6 +99,15 @@ func ruleValue(r proxmox.FirewallRule) types.Object {
 	})
 }
 
+// positions are the first position of each rule in a list.
+func positions(rules []proxmox.FirewallRule) map[proxmox.FirewallRule]int {
+	found := make(map[proxmox.FirewallRule]int, len(rules))
+	for i, rule := range slices.Backward(rules) {
+		found[rule] = i
+	}
+	return found
+}
+
 // marker marks the rules of a resource that owns only its own.
 type marker string
 
@@ -131,6 +140,7 @@ type problem struct{ attribute, text string }
 
 var (
 	macroForm     = regexp.MustCompile(`^[A-Za-z0-9]+$`)
+	serviceForm   = regexp.MustCompile(`^[a-z][a-z0-9_.+-]*$`)
 	lowerName     = regexp.MustCompile(`^[a-z][a-z0-9_-]+$`)
 	nameForm      = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]+$`)
 	setReference  = regexp.MustCompile(`^\+(guest/|dc/|sdn/)?[a-z][a-z0-9_-]{1,63}$`)
@@ -234,7 +244,7 @@ func checkPorts(list string) string {
 	for _, item := range strings.Split(list, ",") {
 		first, last, numeric := plan.PortRange(item)
 		switch {
-		case !numeric && regexp.MustCompile(`^[a-z][a-z0-9_.+-]*$`).MatchString(item):
+		case !numeric && serviceForm.MatchString(item):
 			continue
 		case !numeric || first < 0 || last > highestPort:
 			return fmt.Sprintf("%q is neither a port, nor a range such as 8000:8080, nor the name of a service", item)

@@ -24,7 +24,8 @@ func (r *Resource) Schema(_ context.Context, _ resource.SchemaRequest, resp *res
 			"first to the last and taken away from the last to the first. The firewall is switched on after all else, and off before. A change that somebody else " +
 			"makes meanwhile is noticed by PVE's digest, and looked at anew.\n\n" +
 			"A guest's firewall is only changed where the guest carries this provider's marker. What is not configured is left alone: options, sets and aliases of other names, " +
-			"and the rules where `rules` is not given at all.",
+			"and the rules where `rules` is not given at all. When the guest is replaced, the same apply writes the firewall of the new one.\n\n" +
+			"PVE stores a firewall in a file of at most 1 MiB, the cluster's together with all security groups. A resource that cannot fit is refused in the plan.",
 		Attributes: map[string]schema.Attribute{
 			"id":      computed.String("What the firewall belongs to, such as `vm/20001`, `node/pve1`, `cluster` or `security_group/web`, with `:tag` behind it where only tagged rules are owned. It is what an import takes."),
 			"scope":   scopeAttribute(),

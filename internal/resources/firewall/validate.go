@@ -36,7 +36,9 @@ func (r *Resource) ValidateConfig(ctx context.Context, req resource.ValidateConf
 	v.options()
 	v.rules()
 	v.names()
-	v.comments(req.Config.Raw.IsFullyKnown())
+	want := config.ruleset()
+	v.comments(want, req.Config.Raw.IsFullyKnown())
+	v.size(want)
 }
 
 // validation checks one configuration.
@@ -68,7 +70,7 @@ func (v *validation) ownership() {
 	if v.kind != proxmox.FirewallGroup && !m.Comment.IsNull() {
 		v.refuse(path.Root("comment"), "is for security groups")
 	}
-	v.warnDropped(path.Root("comment"), m.Comment.ValueString())
+	v.stored(path.Root("comment"), m.Comment.ValueString())
 	if wrong := checkComment(m.Comment.ValueString()); wrong != "" {
 		v.refuse(path.Root("comment"), wrong)
 	}
@@ -100,8 +102,8 @@ func (v *validation) rules() {
 		if !each.known() {
 			continue
 		}
-		if v.model.Tag.IsNull() { // With a tag after it, the comment is stored.
-			v.warnDropped(path.Root("rules").AtListIndex(i).AtName("comment"), each.Comment.ValueString())
+		if v.model.Tag.IsNull() { // With a tag after it, any comment is stored.
+			v.stored(path.Root("rules").AtListIndex(i).AtName("comment"), each.Comment.ValueString())
 		}
 		for _, wrong := range checkRule(v.kind, each.rule()) {
 			v.refuse(path.Root("rules").AtListIndex(i).AtName(wrong.attribute), wrong.text)

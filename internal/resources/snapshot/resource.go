@@ -32,6 +32,9 @@ func New() resource.Resource { return &Resource{framework.ResourceBase{Name: "sn
 // ModifyPlan refuses a snapshot that PVE could not make of a guest that is there.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	diags := &resp.Diagnostics
+	if !req.Plan.Raw.IsNull() {
+		checkDescription(ctx, req.Config, diags)
+	}
 	if !req.State.Raw.IsNull() && !req.Plan.Raw.IsNull() {
 		r.planGuest(ctx, req, resp)
 	}
@@ -45,6 +48,9 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	ctx, cancel := r.WithReadTimeout(ctx)
 	defer cancel()
 	vmid := int(plan.VMID.ValueInt64())
+	if r.IsReplaced(vmid) {
+		return // What there is now says nothing of the new guest.
+	}
 	guest, err := lifecycle.Find(ctx, r.Data.Client, vmid, "")
 	if proxmox.HasStanding(err, proxmox.Gone) {
 		return // A guest that is made in the same run is there when the snapshot is made.

@@ -5,11 +5,13 @@ import (
 	"regexp"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/hashicorp/terraform-plugin-framework-timeouts/resource/timeouts"
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/identityschema"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
@@ -62,7 +64,9 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 				},
 				MarkdownDescription: "Its name, which no other snapshot of the guest has. Changing this forces replacement.",
 			},
-			"description": schema.StringAttribute{Optional: true, MarkdownDescription: "What it is for."},
+			"description": schema.StringAttribute{
+				Optional: true, MarkdownDescription: "What it is for, in any number of lines. Whitespace around it causes no diff. PVE cannot store `\"0\"`.",
+			},
 			"include_ram": schema.BoolAttribute{
 				Optional: true, Computed: true, PlanModifiers: []planmodifier.Bool{boolplanmodifier.UseStateForUnknown(), boolplanmodifier.RequiresReplaceIfConfigured()},
 				MarkdownDescription: "Whether the memory of a VM that runs is kept too, so that a rollback has it go on where it was. That takes twice the VM's memory on its storage. " +
@@ -100,6 +104,16 @@ func (m *model) take(guest proxmox.Guest, s proxmox.Snapshot) {
 	// Of a VM that was stopped PVE keeps no memory, whatever was asked for.
 	if m.IncludeRAM.IsNull() || m.IncludeRAM.IsUnknown() {
 		m.IncludeRAM = types.BoolValue(bool(s.Memory))
+	}
+}
+
+// checkDescription refuses the one description that PVE does not store.
+func checkDescription(ctx context.Context, config tfsdk.Config, diags *diag.Diagnostics) {
+	var description types.String
+	diags.Append(config.GetAttribute(ctx, path.Root("description"), &description)...)
+	if strings.TrimRightFunc(description.ValueString(), unicode.IsSpace) == "0" {
+		diags.AddAttributeError(path.Root("description"), "Proxmox VE cannot store this text",
+			`description is "0", which Proxmox VE treats as empty. Use another text, or remove the attribute.`)
 	}
 }
 

@@ -4,6 +4,8 @@ package plan
 // is nil is not there, before or after.
 type slot struct {
 	old, now, want *Rule
+	// index is its position among the slots.
+	index int
 }
 
 // The costs of an alignment, in calls times a scale; what is left of the scale
@@ -87,16 +89,44 @@ func pair(old, want *Rule, o Options) []*slot {
 	return []*slot{{old: old, now: old, want: want}}
 }
 
-// align finds for each wanted rule the current one that it comes from, or -1.
+// window is how many rules of each list are aligned at the least cost, which takes time by the
+// square of that number.
+const window = 32
+
+// align finds for each wanted rule the current one that it comes from, or -1. Long lists are
+// cut at the rules that stay in order, and what lies between those into windows.
 func align(current []Rule, owned []int, wanted []Rule, o Options) []int {
-	n, m := len(owned), len(wanted)
+	pairs := newPairing(current, owned, wanted, o)
+	partner := make([]int, len(wanted))
+	end := match{len(owned), len(wanted)}
+	var fixed []match
+	if max(end.i, end.j) > window {
+		fixed = anchors(current, owned, wanted)
+	}
+	var from match
+	for _, anchor := range append(fixed, end) {
+		for from.j < anchor.j {
+			to := match{min(from.i+window, anchor.i), min(from.j+window, anchor.j)}
+			pairs.align(from, to, partner)
+			from = to
+		}
+		if anchor != end {
+			partner[anchor.j] = owned[anchor.i]
+		}
+		from = match{anchor.i + 1, anchor.j + 1}
+	}
+	return partner
+}
+
+// align aligns the rules of a window.
+func (p *pairing) align(from, to match, partner []int) {
+	n, m := to.i-from.i, to.j-from.j
 	cost := make([][]int, n+1)
 	for i := range cost {
 		cost[i] = make([]int, m+1)
 	}
-	pairs := newPairing(current, owned, wanted, o)
 	add := func(i int) int {
-		if i == 0 && !o.Live {
+		if from.i+i == 0 && !p.options.Live {
 			return costTop
 		}
 		return costAdd
@@ -110,25 +140,23 @@ func align(current []Rule, owned []int, wanted []Rule, o Options) []int {
 			case j == m:
 				cost[i][j] = cost[i+1][j] + costRemove
 			default:
-				cost[i][j] = min(cost[i+1][j+1]+pairs.cost(i, j), cost[i+1][j]+costRemove, cost[i][j+1]+add(i))
+				cost[i][j] = min(cost[i+1][j+1]+p.cost(from.i+i, from.j+j), cost[i+1][j]+costRemove, cost[i][j+1]+add(i))
 			}
 		}
 	}
-	partner := make([]int, m)
 	i, j := 0, 0
 	for j < m {
 		switch {
-		case i < n && cost[i][j] == cost[i+1][j+1]+pairs.cost(i, j):
-			partner[j] = owned[i]
+		case i < n && cost[i][j] == cost[i+1][j+1]+p.cost(from.i+i, from.j+j):
+			partner[from.j+j] = p.owned[from.i+i]
 			i, j = i+1, j+1
 		case i < n && cost[i][j] == cost[i+1][j]+costRemove:
 			i++
 		default:
-			partner[j] = -1
+			partner[from.j+j] = -1
 			j++
 		}
 	}
-	return partner
 }
 
 // pairing knows what it costs to make a wanted rule of a current one.

@@ -64,38 +64,17 @@ type Options struct {
 	Owned func(Rule) bool
 }
 
-// Apply returns the list after a step.
+// Apply returns a copy of the list after a step.
 func (s Step) Apply(list []Rule) []Rule {
-	out := make([]Rule, 0, len(list)+1)
-	switch s.Kind {
-	case Insert:
-		return append(append(out, s.Rule), list...)
-	case Replace:
-		out = append(out, list...)
-		out[s.At] = s.Rule
-		return out
-	case Move, Remove:
-	case Turn:
-		return list
-	}
-	for i, rule := range list {
-		if s.Kind == Move && i == s.Before {
-			out = append(out, list[s.At])
-		}
-		if i != s.At {
-			out = append(out, rule)
-		}
-	}
-	if s.Kind == Move && s.Before >= len(list) {
-		out = append(out, list[s.At])
-	}
-	return out
+	after := NewList(list)
+	after.Apply(s)
+	return after.Rules()
 }
 
 // Rules returns the steps from the current list to one whose owned rules are
 // the wanted ones, in their order.
 func Rules(current, wanted []Rule, o Options) []Step {
-	p := &planner{options: o, slots: merge(current, wanted, o)}
+	p := newPlanner(merge(current, wanted, o), o)
 	p.sort()
 	if o.Live {
 		p.live()

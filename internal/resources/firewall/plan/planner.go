@@ -7,9 +7,32 @@ import "slices"
 type planner struct {
 	options Options
 	slots   []*slot
+	present present
 	steps   []Step
 
 	first, adds, removes, last []task
+}
+
+func newPlanner(slots []*slot, o Options) *planner {
+	p := &planner{options: o, slots: slots, present: make(present, len(slots))}
+	for i, s := range slots {
+		s.index = i
+		if s.now != nil {
+			p.present.add(i, 1)
+		}
+	}
+	return p
+}
+
+// put notes which rule a slot holds from now on, nil for none.
+func (p *planner) put(s *slot, rule *Rule) {
+	switch {
+	case s.now == nil && rule != nil:
+		p.present.add(s.index, 1)
+	case s.now != nil && rule == nil:
+		p.present.add(s.index, -1)
+	}
+	s.now = rule
 }
 
 // task is the change of a slot; from is where a rule comes from that moves.
@@ -31,7 +54,7 @@ func (p *planner) sort() {
 			p.file(task{slot: s}, change(*s.old, *s.want, p.options))
 		}
 	}
-	byPlace := func(a, b task) int { return slices.Index(p.slots, a.slot) - slices.Index(p.slots, b.slot) }
+	byPlace := func(a, b task) int { return a.slot.index - b.slot.index }
 	slices.SortStableFunc(p.adds, byPlace)
 	slices.SortStableFunc(p.removes, byPlace)
 }
@@ -56,22 +79,23 @@ func (p *planner) file(t task, e effect) {
 // them over. It returns the slots that need nothing else.
 func (p *planner) moves() map[*slot]bool {
 	done := map[*slot]bool{}
-	for to, arriving := range p.slots {
-		if arriving.old != nil || arriving.want == nil {
+	leaving := map[Rule][]*slot{}
+	for _, s := range p.slots {
+		if s.old != nil && s.want == nil {
+			leaving[*s.old] = append(leaving[*s.old], s)
+		}
+	}
+	for _, to := range p.slots {
+		if to.old != nil || to.want == nil || len(leaving[*to.want]) == 0 {
 			continue
 		}
-		for from, leaving := range p.slots {
-			if done[leaving] || leaving.old == nil || leaving.want != nil || *leaving.old != *arriving.want {
-				continue
-			}
-			e := shift(*arriving.want, from < to, p.options)
-			if e == hard && p.options.Live {
-				continue
-			}
-			p.file(task{slot: arriving, from: leaving}, e)
-			done[arriving], done[leaving] = true, true
-			break
+		from := leaving[*to.want][0]
+		e := shift(*to.want, from.index < to.index, p.options)
+		if e == hard && p.options.Live {
+			continue
 		}
+		p.file(task{slot: to, from: from}, e)
+		done[to], done[from], leaving[*to.want] = true, true, leaving[*to.want][1:]
 	}
 	return done
 }
@@ -121,7 +145,7 @@ func (p *planner) atOnce() task {
 // adjacent reports whether no rule that is there when both change lies between
 // two slots.
 func (p *planner) adjacent(a, b *slot) bool {
-	i, j := slices.Index(p.slots, a), slices.Index(p.slots, b)
+	i, j := a.index, b.index
 	for _, s := range p.slots[min(i, j)+1 : max(i, j)] {
 		if s.now != nil || s.want != nil {
 			return false
@@ -160,13 +184,13 @@ func (p *planner) do(t task) {
 	default:
 		p.steps = append(p.steps, Step{Kind: Replace, At: p.place(s), Rule: *s.want})
 	}
-	s.now = s.want
+	p.put(s, s.want)
 }
 
 // carry moves a rule to another slot, or replaces it where it is.
 func (p *planner) carry(from, to *slot) {
 	at, target := p.place(from), p.place(to)
-	from.now = nil
+	p.put(from, nil)
 	if *from.old != *to.want {
 		p.steps = append(p.steps, Step{Kind: Replace, At: at, Rule: *to.want})
 		return
@@ -183,40 +207,46 @@ func (p *planner) carry(from, to *slot) {
 // same end. The others wait, and are turned on from the first to the last as any
 // new rule is.
 func (p *planner) addOnTop() {
-	var top []*slot
-	for _, s := range p.slots {
-		if s.now != nil {
-			break
-		}
-		if slices.Contains(p.adds, task{slot: s}) {
-			top = append(top, s)
-		}
-	}
+	end := slices.IndexFunc(p.slots, func(s *slot) bool { return s.now != nil })
+	onTop := func(t task) bool { return t.from == nil && (end < 0 || t.slot.index < end) }
+	top := slices.DeleteFunc(slices.Clone(p.adds), func(t task) bool { return !onTop(t) })
 	if len(top) < 2 {
 		return
 	}
 	var waiting []task
-	for i, s := range slices.Backward(top) {
-		rule := *s.want
-		if conflicts(rule, top[:i], p.options) {
-			rule.Enabled = false
-			waiting = append(waiting, task{slot: s})
+	// decisions has one rule of each direction and action so far.
+	var decisions []Rule
+	rules := make([]Rule, len(top))
+	for i, t := range top {
+		rules[i] = *t.slot.want
+		if conflicts(rules[i], decisions, p.options) {
+			rules[i].Enabled = false
+			waiting = append(waiting, t)
 		}
-		p.steps = append(p.steps, Step{Kind: Insert, Rule: rule})
-		s.now = &rule
+		if decision := decisionOf(*t.slot.want); t.slot.want.Enabled && !slices.Contains(decisions, decision) {
+			decisions = append(decisions, decision)
+		}
 	}
-	slices.Reverse(waiting)
-	p.adds = slices.Concat(waiting, slices.DeleteFunc(p.adds, func(t task) bool { return slices.Contains(top, t.slot) }))
+	for i, t := range slices.Backward(top) {
+		p.steps = append(p.steps, Step{Kind: Insert, Rule: rules[i]})
+		p.put(t.slot, &rules[i])
+	}
+	p.adds = slices.Concat(waiting, slices.DeleteFunc(p.adds, onTop))
+}
+
+// decisionOf is all of a rule that [conflicts] looks at.
+func decisionOf(rule Rule) Rule {
+	if rule.Type == typeGroup {
+		return Rule{Type: typeGroup}
+	}
+	return Rule{Type: rule.Type, Action: rule.Action}
 }
 
 // conflicts reports whether a new rule may decide what one before it decides
 // otherwise.
-func conflicts(rule Rule, before []*slot, o Options) bool {
-	return rule.Enabled && slices.ContainsFunc(before, func(s *slot) bool {
-		first := *s.want
+func conflicts(rule Rule, before []Rule, o Options) bool {
+	return rule.Enabled && slices.ContainsFunc(before, func(first Rule) bool {
 		switch {
-		case !first.Enabled:
-			return false
 		case rule.Type == typeGroup || first.Type == typeGroup:
 			return true // What a group decides is not known here.
 		case first.Type != rule.Type:
@@ -244,15 +274,4 @@ func (p *planner) add(s *slot) {
 }
 
 // place is the position of a slot among the rules that are there.
-func (p *planner) place(s *slot) int {
-	n := 0
-	for _, other := range p.slots {
-		if other == s {
-			return n
-		}
-		if other.now != nil {
-			n++
-		}
-	}
-	return n
-}
+func (p *planner) place(s *slot) int { return p.present.before(s.index) }

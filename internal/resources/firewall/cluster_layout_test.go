@@ -1,0 +1,104 @@
+package firewall_test
+
+import (
+	"net/http"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+)
+
+func ofCluster(attributes object) object { return shares(object{"cluster": true}, attributes) }
+
+func office(network string) object {
+	return ofCluster(object{"aliases": object{"lan": network}, "ip_sets": object{"office": []any{"dc/lan"}}})
+}
+
+func adminGroup(name, ports string) object {
+	return shares(object{"security_group": name}, object{"rules": []any{port(ports, object{"source": "+dc/office"})}})
+}
+
+var enabledWithGroup = ofCluster(object{
+	"options": object{"enabled": true, "policy_in": "DROP"}, "rules": []any{object{"direction": "group", "action": "admin"}},
+})
+
+// planned is what the plan of a configuration says.
+func planned(t *testing.T, r *protocol.Resource, config object) protocol.Diagnostics {
+	t.Helper()
+	plan, said := r.Plan(t, config)
+	if plan == nil {
+		t.Fatal(said)
+	}
+	return said
+}
+
+// TestClusterLayout has a set, a group that uses it and a rule that uses the group, in three
+// resources. The provider runs on 127.0.0.1.
+func TestClusterLayout(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	sets, group, rules := lab.Manage(t, "proxmox_firewall"), lab.Manage(t, "proxmox_firewall"), lab.Manage(t, "proxmox_firewall")
+	steps := []struct {
+		resource *protocol.Resource
+		config   object
+	}{{sets, office("127.0.0.0/8")}, {group, adminGroup("admin", "22,8006")}, {rules, enabledWithGroup}}
+	for _, step := range steps {
+		if said := planned(t, step.resource, step.config); len(said) > 0 {
+			t.Errorf("before anything exists: %s", said)
+		}
+	}
+	lab.NextRun(t)
+	for _, step := range steps {
+		apply(t, step.resource, step.config)
+	}
+	wantOptions(t, lab.Hand, "/cluster/firewall", map[string]string{"enable": "1", "policy_in": "DROP"})
+	for _, step := range steps {
+		wantEmpty(t, lab, step.resource, step.config)
+	}
+
+	for _, change := range []struct {
+		resource *protocol.Resource
+		config   object
+		says     []string
+	}{
+		{sets, office("192.0.2.0/24"), []string{"may lock the provider out", "port 8006"}},
+		{group, adminGroup("admin", "8006"), []string{"may lock the provider out", "port 22"}},
+		{group, adminGroup("admins", "22,8006"), []string{"security group admin is used by cluster", "create_before_destroy"}},
+		{sets, ofCluster(object{"aliases": object{"lan": "127.0.0.0/8"}, "ip_sets": object{"bureau": []any{"dc/lan"}}}), []string{"IP set office is used by security_group/admin"}},
+	} {
+		lab.NextRun(t)
+		planned(t, change.resource, change.config).Says(t, change.says...)
+	}
+	lab.NextRun(t)
+	for _, resource := range []*protocol.Resource{rules, group, sets} {
+		apply(t, resource, nil)
+	}
+}
+
+// TestLockoutThroughGroup: a group and a set that do not let the provider in are no excuse.
+func TestLockoutThroughGroup(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	apply(t, lab.Manage(t, "proxmox_firewall"), office("192.0.2.0/24"))
+	apply(t, lab.Manage(t, "proxmox_firewall"), adminGroup("admin", "22,8006"))
+	wantRefused(t, lab, lab.Manage(t, "proxmox_firewall"), enabledWithGroup, "would lock the provider out")
+}
+
+// TestLockoutCountsForeignManagementSet: the set counts whoever has made it.
+func TestLockoutCountsForeignManagementSet(t *testing.T) {
+	t.Parallel()
+	for _, member := range []string{"127.0.0.0/8", "dc/admins"} {
+		lab := newLab(t)
+		byHand(t, lab.Hand, http.MethodPost, "/cluster/firewall/aliases", byhand.Params{"name": "Admins", "cidr": "127.0.0.0/8"})
+		byHand(t, lab.Hand, http.MethodPost, "/cluster/firewall/ipset", byhand.Params{"name": "management"})
+		byHand(t, lab.Hand, http.MethodPost, "/cluster/firewall/ipset/management", byhand.Params{"cidr": member})
+		apply(t, lab.Manage(t, "proxmox_firewall"), ofCluster(object{"options": object{"enabled": true, "policy_in": "DROP"}}))
+	}
+}
+
+// TestCycleNamesLayout: one resource cannot have both the set and the rule.
+func TestCycleNamesLayout(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	lab.Manage(t, "proxmox_firewall").Apply(t, adminGroup("admin", "22")).Errors().Says(t, "the IP set office", "split the cluster's firewall in two resources")
+}

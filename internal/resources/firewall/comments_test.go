@@ -1,0 +1,64 @@
+package firewall_test
+
+import (
+	"testing"
+)
+
+// TestCommentZero: PVE stores "0" as no comment, which is a warning and no diff.
+func TestCommentZero(t *testing.T) {
+	t.Parallel()
+	zero := []any{allow(object{"comment": "0"}), port("22", object{"comment": "1"})}
+	for name, test := range map[string]struct {
+		config object
+		warned string
+	}{
+		"rule":           {shares(object{"security_group": "web"}, object{"rules": zero}), "rules[0].comment"},
+		"security group": {shares(object{"security_group": "web"}, object{"comment": "0"}), "comment"},
+		"alias":          {of(20000, object{"aliases": object{"office": "10.0.0.1"}, "comments": object{"office": "0"}}), `comments["office"]`},
+		"tagged rule":    {of(20000, object{"ownership": "tagged", "tag": "mine", "rules": zero}), ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			lab := newLab(t)
+			ours(t, lab, 20000, filtered)
+			firewall := lab.Manage(t, "proxmox_firewall")
+			apply(t, firewall, test.config)
+			if warnings := firewall.ValidationWarnings(t, test.config); test.warned != "" {
+				warnings.Single(t, test.warned+` is "0"`)
+			} else if len(warnings) > 0 {
+				t.Error(warnings)
+			}
+			wantEmpty(t, lab, firewall, test.config)
+		})
+	}
+}
+
+// TestCommentRoundTrip: wherever it stands, a comment applies and then plans empty, or is
+// refused in the plan.
+func TestCommentRoundTrip(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	for place, config := range map[string]func(text string) object{
+		"rule": func(text string) object {
+			return shares(object{"security_group": "rules"}, object{"rules": []any{allow(object{"comment": text})}})
+		},
+		"security group": func(text string) object { return shares(object{"security_group": "web"}, object{"comment": text}) },
+		"names": func(text string) object {
+			return shares(object{"cluster": true}, object{
+				"aliases": object{"office": "10.0.0.1"}, "ip_sets": object{"admins": []any{"10.0.9.0/24"}},
+				"comments": object{"office": text, "+admins": text, "+admins/10.0.9.0/24": text},
+			})
+		},
+	} {
+		t.Run(place, func(t *testing.T) {
+			firewall := lab.Manage(t, "proxmox_firewall")
+			for _, text := range []string{"Büro", "a – b 日本", "a%20b", "# one # two", "voilà.", "0", "00", ""} {
+				apply(t, firewall, config(text))
+				wantEmpty(t, lab, firewall, config(text))
+			}
+			for text, why := range map[string]string{"one\ntwo": "is one line", "one\n": "is one line", " edge ": "without blanks", "voilà": "ends with 'à'"} {
+				wantRefused(t, lab, firewall, config(text), why)
+			}
+		})
+	}
+}

@@ -1,0 +1,104 @@
+package firewall_test
+
+import (
+	"fmt"
+	"net/http"
+	"runtime"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/pvelab"
+)
+
+// ports are rules for n ports from the first on.
+func ports(first, n int) []any {
+	rules := make([]any, n)
+	for i := range rules {
+		rules[i] = port(fmt.Sprint(first+i), nil)
+	}
+	return rules
+}
+
+// TestCostIsLinear: ten times the entries take at most twelve times the calls and bytes, to
+// create them, to change them all and to destroy them.
+func TestCostIsLinear(t *testing.T) {
+	t.Parallel()
+	const few = 25
+	address := func(generation, i int) string { return fmt.Sprintf("10.%d.%d.%d", generation, i/250, 1+i%250) }
+	for name, config := range map[string]func(n, generation int) object{
+		"rules": func(n, generation int) object {
+			return shares(object{"security_group": "many"}, object{"rules": ports(10000*generation, n)})
+		},
+		"members": func(n, generation int) object {
+			set := make([]any, n)
+			for i := range set {
+				set[i] = address(generation, i)
+			}
+			return shares(object{"cluster": true}, object{"ip_sets": object{"many": set}})
+		},
+		"aliases": func(n, generation int) object {
+			aliases := object{}
+			for i := range n {
+				aliases[fmt.Sprint("host", i)] = address(generation, i)
+			}
+			return shares(object{"cluster": true}, object{"aliases": aliases})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			costs := func(n int) (spent []pvelab.Count) {
+				lab := newLab(t)
+				firewall := lab.Manage(t, "proxmox_firewall")
+				for _, step := range []object{config(n, 1), config(n, 2), nil} {
+					before := lab.Counters().Snapshot()
+					apply(t, firewall, step)
+					spent = append(spent, lab.Counters().Snapshot().Sub(before))
+					if step != nil {
+						wantEmpty(t, lab, firewall, step)
+					}
+				}
+				return spent
+			}
+			small, large := costs(few), costs(10*few)
+			for i, step := range []string{"create", "change", "destroy"} {
+				a, b := small[i], large[i]
+				if b.Total > 12*a.Total || b.BytesIn+b.BytesOut > 12*(a.BytesIn+a.BytesOut) {
+					t.Errorf("%s: %d calls and %d bytes for %d, but %d and %d for %d", step, a.Total, a.BytesIn+a.BytesOut, few, b.Total, b.BytesIn+b.BytesOut, 10*few)
+				}
+			}
+		})
+	}
+}
+
+// TestLongListKeepsForeignRule: a rule that somebody adds while a long list is being removed
+// shifts all positions, and stays.
+func TestLongListKeepsForeignRule(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	ours(t, lab, 20000, filtered)
+	firewall := lab.Manage(t, "proxmox_firewall")
+	apply(t, firewall, of(20000, object{"ownership": "tagged", "tag": "mine", "rules": ports(1000, 60)}))
+	before, added := lab.Counters().Snapshot(), make(chan error)
+	go func() {
+		for mutations(lab.Counters().Snapshot().Sub(before).Requests) < 5 && t.Context().Err() == nil {
+			runtime.Gosched()
+		}
+		added <- lab.Hand.Call(t.Context(), http.MethodPost, at(20000)+"/rules", byhand.Params{"type": "in", "action": "DROP", "enable": 1}, nil)
+	}()
+	apply(t, firewall, nil)
+	protocol.Must(t, <-added)
+	wantRules(t, lab.Hand, at(20000), "in DROP")
+}
+
+// TestTooLarge: what cannot fit into PVE's file is refused before any call.
+func TestTooLarge(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	rules := make([]any, 300)
+	for i := range rules {
+		rules[i] = allow(object{"comment": strings.Repeat("x", 4000)})
+	}
+	wantRefused(t, lab, lab.Manage(t, "proxmox_firewall"), shares(object{"security_group": "many"}, object{"rules": rules}), "too large", "1 MiB")
+}

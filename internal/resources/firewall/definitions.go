@@ -1,0 +1,175 @@
+package firewall
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+)
+
+// definitions are what the cluster's rules depend on, whichever resource configures it. An
+// entry without a value stands for something that is not there.
+type definitions struct {
+	sets map[string]members
+	// aliases are by their names in lower case.
+	aliases map[string]string
+	groups  map[string][]proxmox.FirewallRule
+	// options are by PVE's names.
+	options map[string]string
+}
+
+func newDefinitions() definitions {
+	return definitions{sets: map[string]members{}, aliases: map[string]string{}, groups: map[string][]proxmox.FirewallRule{}, options: map[string]string{}}
+}
+
+// put takes over the entries of others.
+func (d definitions) put(other definitions) {
+	maps.Copy(d.sets, other.sets)
+	maps.Copy(d.aliases, other.aliases)
+	maps.Copy(d.groups, other.groups)
+	maps.Copy(d.options, other.options)
+}
+
+// defined is what the resource makes of the cluster's definitions.
+func (c *check) defined() definitions {
+	d, was := newDefinitions(), c.state.ruleset()
+	if c.scope.Kind == proxmox.FirewallGroup {
+		if c.want.managed && c.planned.marker() == "" {
+			d.groups[c.scope.Group] = c.want.rules
+		}
+		return d
+	}
+	for name := range was.sets {
+		d.sets[name] = nil
+	}
+	for name := range was.aliases {
+		d.aliases[strings.ToLower(name)] = ""
+	}
+	for key := range was.options {
+		d.options[key] = ""
+	}
+	maps.Copy(d.sets, c.want.sets)
+	maps.Copy(d.options, c.want.options)
+	for name, cidr := range c.want.aliases {
+		d.aliases[strings.ToLower(name)] = cidr
+	}
+	return d
+}
+
+// plannedDefinitions are those of the resources that this run has planned so far. The CLI plans
+// a resource after those that it depends on.
+type plannedDefinitions struct {
+	mu  sync.Mutex
+	all []definitions
+	// undecided is set once one was planned whose result only the apply shows.
+	undecided bool
+}
+
+func (p *plannedDefinitions) add(d definitions, undecided bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.all, p.undecided = append(p.all, d), p.undecided || undecided
+}
+
+// merged are all of them, in maps of their own.
+func (p *plannedDefinitions) merged() (d definitions, undecided bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	d = newDefinitions()
+	for _, each := range p.all {
+		d.put(each)
+	}
+	return d, p.undecided
+}
+
+// fill reads from PVE what these lists of the cluster's rules need and the definitions lack.
+func (d definitions) fill(ctx context.Context, client *proxmox.Client, lists ...[]proxmox.FirewallRule) error {
+	cluster := proxmox.FirewallScope{Kind: proxmox.FirewallCluster}
+	rules := slices.Concat(lists...)
+	if err := d.fillGroups(ctx, client, rules); err != nil {
+		return err
+	}
+	for _, group := range d.groups {
+		rules = append(rules, group...)
+	}
+	for _, rule := range append(rules, proxmox.FirewallRule{Source: "+" + managementSet}) {
+		name, isSet := strings.CutPrefix(referenceOf(rule.Source), "+")
+		if _, known := d.sets[name]; known || !isSet || strings.Contains(name, "/") {
+			continue
+		}
+		list, _, err := client.Firewall.Members(ctx, cluster, name)
+		if d.sets[name] = nil; apierrors.IsNotFound(err) {
+			continue
+		} else if err != nil {
+			return err
+		}
+		d.sets[name] = members{}
+		for _, member := range list {
+			d.sets[name][plainNetwork(member.CIDR)] = bool(member.NoMatch)
+		}
+	}
+	aliases, _, err := client.Firewall.Aliases(ctx, cluster)
+	for _, alias := range aliases {
+		if _, known := d.aliases[strings.ToLower(alias.Name)]; !known {
+			d.aliases[strings.ToLower(alias.Name)] = alias.CIDR
+		}
+	}
+	return err
+}
+
+func (d definitions) fillGroups(ctx context.Context, client *proxmox.Client, rules []proxmox.FirewallRule) error {
+	var exist map[string]string
+	for _, rule := range rules {
+		name := strings.ToLower(rule.Action)
+		if _, known := d.groups[name]; known || rule.Type != directionGroup {
+			continue
+		}
+		var err error
+		if exist == nil {
+			if exist, err = client.Firewall.Groups(ctx); err != nil {
+				return err
+			}
+		}
+		if _, exists := exist[name]; !exists {
+			continue
+		}
+		list, err := plainRules(ctx, client, proxmox.FirewallScope{Kind: proxmox.FirewallGroup, Group: name})
+		if err != nil {
+			return err
+		}
+		d.groups[name] = list.Rules
+	}
+	return nil
+}
+
+// fillOptions reads from PVE the options that the definitions lack.
+func (d definitions) fillOptions(ctx context.Context, client *proxmox.Client) error {
+	options, err := client.Firewall.Options(ctx, proxmox.FirewallScope{Kind: proxmox.FirewallCluster})
+	for key, value := range options.Values {
+		if _, known := d.options[key]; !known {
+			d.options[key] = value
+		}
+	}
+	return err
+}
+
+// expand puts the rules of known security groups in the place of the rules that stand for them.
+func (d definitions) expand(rules []proxmox.FirewallRule) []proxmox.FirewallRule {
+	var all []proxmox.FirewallRule
+	for _, rule := range rules {
+		group, known := d.groups[strings.ToLower(rule.Action)]
+		if rule.Type != directionGroup || !rule.Enabled || !known {
+			all = append(all, rule)
+			continue
+		}
+		for _, member := range group {
+			member.Interface = rule.Interface
+			all = append(all, member)
+		}
+	}
+	return all
+}

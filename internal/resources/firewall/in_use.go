@@ -1,0 +1,63 @@
+package firewall
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+// inUse warns where a security group, or an IP set or alias of the cluster, is renamed
+// while other firewalls refer to it: the apply leaves it in place.
+func (c *check) inUse(ctx context.Context) {
+	old, ok := c.state.scope(ctx, c.diags)
+	switch {
+	case !ok:
+	case old.Kind == proxmox.FirewallGroup && !c.planned.Scope.Equal(c.state.Scope):
+		name := proxmox.GroupName(old.Group)
+		if users := c.usersOf(ctx, old, name)[name]; len(users) > 0 {
+			c.diags.AddAttributeWarning(path.Root("scope"), "Replacing a security group that is in use",
+				fmt.Sprintf("The security group %s is used by %s. Terraform deletes it before it updates their rules, so it would stay in Proxmox VE, unmanaged.\n\n"+
+					"Unless it is set already, add this to the resource, so that the rules move to the new group first:\n  lifecycle { create_before_destroy = true }",
+					old.Group, strings.Join(users, ", ")))
+		}
+	case old.Kind == proxmox.FirewallCluster && c.planned.Scope.Equal(c.state.Scope) && c.complete():
+		c.namesInUse(ctx)
+	}
+}
+
+func (c *check) namesInUse(ctx context.Context) {
+	was := c.state.ruleset()
+	removed := c.removed(was)
+	if adds := len(c.want.sets)+len(c.want.aliases) > len(was.sets)+len(was.aliases)-len(removed); !adds {
+		return // What only goes usually goes with its users, and reading those takes a call for each guest.
+	}
+	users := c.usersOf(ctx, c.scope, removed...)
+	var lines []string
+	for _, name := range removed {
+		// Where this resource has the cluster's rules, they change before the name goes.
+		who := slices.DeleteFunc(users[name], func(user string) bool { return user == c.scope.String() && c.want.managed })
+		if len(who) > 0 {
+			lines = append(lines, fmt.Sprintf("%s is used by %s.", capital(name.String()), strings.Join(who, ", ")))
+		}
+	}
+	if len(lines) > 0 {
+		c.diags.AddWarning("Renaming an IP set or alias that is in use", strings.Join(lines, "\n")+
+			"\n\nWhat is still in use when this resource is applied stays, and the next apply removes it once no rule refers to it. "+
+			"To rename one, add the new name, point the rules to it, and remove the old name in a second apply.")
+	}
+}
+
+func (c *check) usersOf(ctx context.Context, scope proxmox.FirewallScope, names ...proxmox.FirewallName) map[proxmox.FirewallName][]string {
+	if len(names) == 0 {
+		return nil
+	}
+	users, err := c.client.Firewall.NamedBy(ctx, scope, names)
+	framework.AddWarning(c.diags, "check what uses "+join(names), err)
+	return users
+}

@@ -1,0 +1,114 @@
+package firewall
+
+import (
+	"context"
+	"slices"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/resources/firewall/plan"
+)
+
+// shortList is the length up to which a list is read whole before each call that changes it.
+// For longer ones that cost would grow with the square of the length.
+const shortList = 20
+
+// follow makes the steps of a plan. A call that names a position takes the list's digest, which
+// is read right before it, together with what shows that nobody else has changed the list. At
+// the end the whole list has to be what the steps make of it.
+func (j *job) follow(ctx context.Context, steps []plan.Step, turn []work) error {
+	expected, digest, stale := plan.NewList(j.cur.rules.Rules), j.cur.rules.Digest, false
+	for _, step := range steps {
+		var err error
+		if step.Kind == plan.Turn {
+			if err = sequence(ctx, turn...); err != nil {
+				return err
+			}
+			continue
+		}
+		if stale && step.Kind != plan.Insert {
+			if digest, err = j.verify(ctx, expected, step); err != nil {
+				return err
+			}
+		}
+		if err = j.step(ctx, step, expected, digest); err != nil {
+			return err
+		}
+		expected.Apply(step)
+		stale = true
+	}
+	if stale {
+		return j.reread(ctx, expected)
+	}
+	return nil
+}
+
+// verify checks the list before a step, and returns its digest. Of a long list only the rules
+// at the step's positions are read: PVE returns each with the digest of all.
+func (j *job) verify(ctx context.Context, expected *plan.List, step plan.Step) (digest string, err error) {
+	if max(expected.Len(), len(j.cur.rules.Rules), len(j.want.rules)) > shortList {
+		if digest, ok := j.probe(ctx, expected, step); ok {
+			return digest, nil
+		}
+	}
+	err = j.reread(ctx, expected) // It also tells why a probe has failed.
+	return j.cur.rules.Digest, err
+}
+
+// probe reports whether the rules at a step's positions are the expected ones. The digest is of
+// the first read, so that PVE refuses the step after any change since.
+func (j *job) probe(ctx context.Context, expected *plan.List, step plan.Step) (digest string, ok bool) {
+	positions := []int{step.At}
+	if step.Kind == plan.Move {
+		positions = append(positions, min(step.Before, expected.Len()-1))
+	}
+	for i, position := range positions {
+		rule, read, err := j.client.Firewall.Rule(ctx, j.scope, position)
+		if err != nil || plainRule(rule) != expected.At(position) {
+			return "", false
+		}
+		if i == 0 {
+			digest = read
+		}
+	}
+	return digest, digest != ""
+}
+
+func (j *job) reread(ctx context.Context, expected *plan.List) error {
+	rules, err := plainRules(ctx, j.client, j.scope)
+	if err != nil {
+		return err
+	}
+	j.cur.rules = rules
+	if !slices.Equal(rules.Rules, expected.Rules()) {
+		return errMoved
+	}
+	return nil
+}
+
+func (j *job) step(ctx context.Context, step plan.Step, list *plan.List, digest string) error {
+	firewall := j.client.Firewall
+	return j.change(ctx, func(p proxmox.FirewallPermission) error {
+		switch step.Kind {
+		case plan.Insert:
+			return firewall.Insert(ctx, p, j.scope, step.Rule)
+		case plan.Move:
+			return firewall.Move(ctx, p, j.scope, step.At, step.Before, digest)
+		case plan.Replace:
+			return firewall.Replace(ctx, p, j.scope, step.At, list.At(step.At), step.Rule, digest)
+		case plan.Remove:
+			return firewall.Remove(ctx, p, j.scope, step.At, digest)
+		case plan.Turn:
+		}
+		return nil
+	})
+}
+
+// digestOf reads a list of named entries again before one of them is changed, and returns its
+// digest. Of a long list it reads nothing and returns none: a name, unlike a position, stays
+// the same whatever else changes.
+func digestOf(length int, read func() (string, error)) (string, error) {
+	if length > shortList {
+		return "", nil
+	}
+	return read()
+}

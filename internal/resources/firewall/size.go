@@ -1,0 +1,42 @@
+package firewall
+
+import "fmt"
+
+// largestFile is the size of a file in PVE's cluster file system at most. A guest's firewall is
+// one file, a node's another, and the cluster's one together with all security groups.
+const largestFile = 1 << 20
+
+// size refuses a firewall that certainly does not fit into its file.
+func (v *validation) size(want ruleset) {
+	if size := want.leastSize(); size > largestFile {
+		v.diags.AddError("The firewall is too large for Proxmox VE",
+			fmt.Sprintf("Its rules, IP sets, aliases and comments take at least %d bytes, and PVE stores a firewall in a file of at most 1 MiB. "+
+				"Merge rules by port ranges and IP sets, merge addresses into networks, or shorten comments.", size))
+	}
+}
+
+// leastSize counts the texts that PVE writes, each with a separator, and a rule's each with the
+// shortest key, such as " -p ". The direction and the action have none.
+func (r ruleset) leastSize() int {
+	size := 0
+	for _, rule := range r.rules {
+		size += len(rule.Type) + len(rule.Action) + len(rule.Macro) + len(rule.Comment) + len(" \n")
+		for _, text := range []string{rule.Protocol, rule.SourcePort, rule.DestinationPort, rule.ICMPType, rule.Source, rule.Destination, rule.Interface, rule.LogLevel} {
+			if text != "" {
+				size += len(" -p ") + len(text)
+			}
+		}
+	}
+	for _, set := range r.sets {
+		for address := range set {
+			size += len(address) + 1
+		}
+	}
+	for name, address := range r.aliases {
+		size += len(name) + len(address) + len(" \n")
+	}
+	for _, comment := range r.comments {
+		size += len(comment)
+	}
+	return size
+}

@@ -1,0 +1,23 @@
+package snapshot_test
+
+import (
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/protocol"
+)
+
+// TestDescriptionRoundTrip: a description applies and then plans empty, or is refused in the plan.
+func TestDescriptionRoundTrip(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t, "9.2")
+	for _, vmid := range []int{20000, 20001} {
+		snapshot := lab.Manage(t, kind)
+		for _, text := range []string{"Büro – 日本 à", "line1\nline2\n", " edge ", "a%20b: #c", "00", "\n", ""} {
+			apply(t, lab, snapshot, named(protocol.Object{"vmid": vmid, "description": text}))
+		}
+		for _, text := range []string{"0", "0\n"} {
+			_, said := snapshot.Plan(t, named(protocol.Object{"vmid": vmid, "description": text}))
+			said.Errors().Says(t, `description is "0"`)
+		}
+	}
+}
