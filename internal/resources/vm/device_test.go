@@ -175,7 +175,7 @@ var hardwareKeys = map[string]string{
 	"memory": "4096", "balloon": "1024", "shares": "500", "numa0": "cpus=0-3,memory=2048,hostnodes=0,policy=bind",
 	"agent": "enabled=1,type=isa,fstrim_cloned_disks=1,freeze-fs-on-backup=0", "startup": "3,up=30,down=60", "migrate_downtime": "0.5", "migrate_speed": "100",
 	"machine": "pc-q35-8.1,viommu=intel,enable-s3=1,enable-s4=0", "smbios1": "base64=1,manufacturer=SG9sZCwgZmFzdA==,serial=Nw==",
-	"efidisk0": "local-lvm:vm-20000-disk-0,efitype=4m,pre-enrolled-keys=1,size=528K", "tpmstate0": "shared-nfs:20000/vm-20000-disk-2.raw,size=4M,version=v2.0",
+	"efidisk0": "local-lvm:vm-20000-disk-0,efitype=4m,pre-enrolled-keys=1,size=4M", "tpmstate0": "shared-nfs:20000/vm-20000-disk-2.raw,size=4M,version=v2.0",
 	"vga": "virtio,memory=32,clipboard=vnc", "audio0": "device=intel-hda,driver=none", "rng0": "/dev/urandom,max_bytes=2048,period=500",
 	"watchdog": "ib700,action=poweroff", "serial1": "socket", "usb0": "spice,usb3=1", "usb1": "mapping=dongle",
 	"hostpci0":  "mapping=gpu,pcie=1,rombar=0,x-vga=1,vendor-id=0x10de",

@@ -65,7 +65,7 @@ func TestNewWindows(t *testing.T) {
 	})
 	d.apply(t, windows)
 	d.has(t, map[string]string{
-		"efidisk0": "local-lvm:vm-20000-disk-0,efitype=4m,pre-enrolled-keys=1,size=528K", "scsi0": "local-lvm:vm-20000-disk-1,size=80G",
+		"efidisk0": "local-lvm:vm-20000-disk-0,efitype=4m,pre-enrolled-keys=1,size=4M", "scsi0": "local-lvm:vm-20000-disk-1,size=80G",
 		"tpmstate0": "local-lvm:vm-20000-disk-2,size=4M,version=v2.0", "boot": "order=ide0;scsi0", "machine": "pc-q35-10.0+pve1",
 		"ide0": "local:iso/windows.iso,media=cdrom,size=7", "scsihw": "virtio-scsi-pci",
 	})
