@@ -95,13 +95,23 @@ func (l *Lab) acmeTask(c *call, kind string, done func()) string {
 	})
 }
 
+// ACMEOmitsContacts has the certificate authority return no contacts of an account, as
+// Let's Encrypt does.
+func (f *Faults) ACMEOmitsContacts() {
+	f.lab.locked(func() { f.lab.acmeOmitsContacts = true })
+}
+
 func acmeAccount(c *call) (any, error) {
 	name, account := c.acmeName()
 	if account == nil {
 		return nil, noAccount(name)
 	}
+	told := map[string]any{"status": "valid"}
+	if !c.lab.acmeOmitsContacts {
+		told["contact"] = account["contact"]
+	}
 	out := map[string]any{
-		"account":   map[string]any{"status": "valid", "contact": account["contact"]},
+		"account":   told,
 		"directory": account["directory"], "location": strings.TrimSuffix(account.str("directory"), "directory") + "acme/acct/1",
 	}
 	if account.has("tos") {

@@ -19,7 +19,11 @@ func (l *Lab) aptStandard() []map[string]string {
 		if channel == "enterprise" {
 			domain, file = enterprise, "pve-enterprise"
 		}
-		out = append(out, map[string]string{"handle": channel, "name": channel, "uri": domain + "pve", "component": "pve-" + channel, "file": file})
+		component := "pve-" + channel
+		if channel == "test" && !l.has(haRules) {
+			component = "pvetest"
+		}
+		out = append(out, map[string]string{"handle": channel, "name": channel, "uri": domain + "pve", "component": component, "file": file})
 	}
 	for _, channel := range []string{"enterprise", "no-subscription", "test"} {
 		domain := download
@@ -38,6 +42,15 @@ func (n *node) initAPT() {
 	n.repositories = []*aptRepository{{
 		path: aptPath("pve-enterprise"), component: "pve-enterprise", uri: "https://enterprise.proxmox.com/debian/pve", enabled: true,
 	}}
+}
+
+// AddPackageSource gives a node an enabled APT source, as an administrator writes one into a
+// file of /etc/apt/sources.list.d. The API can add the standard ones only.
+func (l *Lab) AddPackageSource(node, file, uri, component string) {
+	l.locked(func() {
+		n := l.nodes[node]
+		n.repositories = append(n.repositories, &aptRepository{path: aptPath(file), uri: uri, component: component, enabled: true})
+	})
 }
 
 func aptPath(file string) string { return "/etc/apt/sources.list.d/" + file + ".sources" }
@@ -101,12 +114,15 @@ func aptRepositories(c *call) (any, error) {
 
 // aptRepository is a node's repository for a standard one, nil where it has none.
 func (n *node) aptRepository(standard map[string]string) *aptRepository {
+	var found *aptRepository
 	for _, r := range n.repositories {
-		if r.uri == standard["uri"] && r.component == standard["component"] {
-			return r
+		// Older nodes have the URI without the product. One entry that is on decides.
+		known := r.uri == standard["uri"] || r.uri+"/pve" == standard["uri"]
+		if known && r.component == standard["component"] && (found == nil || !found.enabled && r.enabled) {
+			found = r
 		}
 	}
-	return nil
+	return found
 }
 
 // aptAdd adds a standard repository, or switches it on.

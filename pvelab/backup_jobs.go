@@ -63,7 +63,10 @@ func checkBackupJob(c *call, _ string, conf params) error {
 		return err
 	}
 	if err := checkNotesTemplate(c.params.str("notes-template")); err != nil {
-		return fail("400 Parameter verification failed.\nnotes-template: %s\n", err)
+		return fail("400 Parameter verification failed.\nnotes-template: %s\n\n", err)
+	}
+	if fleecing := parseProps(c.params.str("fleecing"), "enabled"); fleecing["enabled"] == "1" && fleecing["storage"] == "" {
+		return badParams(map[string]string{"fleecing": "invalid format - 'storage' parameter is required when 'enabled' is set\n"})
 	}
 	if c.params.has("prune-backups") {
 		conf["prune-backups"] = jobRetention(c.params.str("prune-backups"))
@@ -72,7 +75,7 @@ func checkBackupJob(c *call, _ string, conf params) error {
 		conf["enabled"] = "1"
 	}
 	for _, name := range []string{"all", "exclude", "pool"} {
-		if c.params.has(name) && c.params.has("vmid") {
+		if value := c.params.str(name); value != "" && value != "0" && c.params.has("vmid") {
 			return inLock(badParams(map[string]string{name: "option conflicts with option 'vmid'"}))
 		}
 	}

@@ -50,7 +50,7 @@ func notificationKind(path, kind string, props properties) *objectKind {
 		return httpError(http.StatusNotFound, fmt.Sprintf("%s '%s' not found", what, id))
 	}
 	return &objectKind{
-		list: "/cluster/notifications/" + path, key: "name", file: notificationsFile,
+		list: "/cluster/notifications/" + path, key: "name", file: notificationsFile, style: utf8Texts,
 		types:   map[string]properties{kind: props},
 		secrets: words("token password"), withDigest: true, named: true,
 		exists: func(id string) error {
@@ -79,12 +79,21 @@ func checkNotification(c *call, id string, conf params) error {
 	case "builtin":
 		conf["origin"] = "modified-builtin"
 	}
+	if err := checkNotificationTexts(id, conf); err != nil {
+		return err
+	}
+	if conf["type"] == "smtp" && slices.Contains(c.params.list("delete"), "mode") {
+		return fail("unknown variant `mode`") // PVE's library has no way to delete it.
+	}
 	switch conf["type"] {
 	case "sendmail", "smtp":
 		if len(conf.list("mailto"))+len(conf.list("mailto-user")) == 0 {
 			return httpError(http.StatusBadRequest, "must at least provide one recipient, either in mailto or in mailto-user")
 		}
 	case "webhook":
+		if err := checkPairs(c.params); err != nil && c.method == http.MethodPut {
+			return err
+		}
 		return keepSecretNames(conf, old.list("secret"))
 	case "matcher":
 		for _, target := range conf.list("target") {
@@ -92,6 +101,7 @@ func checkNotification(c *call, id string, conf params) error {
 				return httpError(http.StatusNotFound, "endpoint '"+target+"' does not exist")
 			}
 		}
+		return settleDirectives(conf)
 	}
 	return nil
 }

@@ -80,6 +80,8 @@ func saysOf(name, text string) refuser {
 // objectState are the configuration files that only objects are in, by name.
 type objectState struct {
 	objects map[string]*objectFile
+	// acmeOmitsContacts is set by [Faults.ACMEOmitsContacts].
+	acmeOmitsContacts bool
 }
 
 // objectFile is such a file: its sections in their order. Those of an unwritten one are

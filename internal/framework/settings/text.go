@@ -127,6 +127,9 @@ func (s *Setting) textProblem(value attr.Value) string {
 		return ""
 	}
 	printed := s.Form.Print(value)
+	if _, isText := s.Form.(Text); isText && printed == "" && s.Source == Required {
+		return "is required, and must not be empty"
+	}
 	if printed == "" {
 		return ""
 	}

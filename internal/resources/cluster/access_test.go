@@ -158,8 +158,8 @@ func TestUnknownPrivileges(t *testing.T) {
 	diagnostics.Single(t, "not begin with PVE")
 }
 
-// TestRightsGo tells which rights go with a role, a group, a user and a token.
-func TestRightsGo(t *testing.T) {
+// TestDeletionNamesACLEntries names the entries that go with a role, a group, a user and a token.
+func TestDeletionNamesACLEntries(t *testing.T) {
 	t.Parallel()
 	lab := manager(t, "9.2")
 	for _, each := range []call{
@@ -173,13 +173,13 @@ func TestRightsGo(t *testing.T) {
 		each.make(t, lab)
 	}
 	for _, each := range [][3]string{
-		{"proxmox_role", "Ops", "@ops has Ops on /vms; ann@pve!ci has Ops on /vms"},
+		{"proxmox_role", "Ops", "@ops has Ops on /vms, ann@pve!ci has Ops on /vms"},
 		{"proxmox_group", "ops", "@ops has Ops on /vms"},
 		{"proxmox_user", "ann@pve", "ann@pve!ci has Ops on /vms"},
 		{"proxmox_user_token", "ann@pve!ci", "ann@pve!ci has Ops on /vms"},
 	} {
 		_, diagnostics := imported(t, lab, each[0], each[1]).Plan(t, nil)
-		diagnostics.Single(t, "go rights", each[2])
+		diagnostics.Single(t, "ACL entries are deleted", each[2])
 	}
 }
 

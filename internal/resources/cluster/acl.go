@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
@@ -26,16 +25,19 @@ var acl = objects.Kind{
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "path", Key: "path", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
-			Form: settings.Text{Validators: []validator.String{framework.AccessPath()}},
-			Doc:  "Where the role holds: `/`, `/vms/100`, `/pool/web`, `/storage/local`, `/nodes/pve1` …",
+			Form: settings.Text{
+				Validators: []validator.String{framework.AccessPath()},
+				Formats:    []settings.Format{settings.Matching(`[\w./-]+`, "a path of ASCII letters, digits, dots, hyphens, underscores and slashes")},
+			},
+			Doc: "Where the role holds: `/`, `/vms/100`, `/pool/web`, `/storage/local`, `/nodes/pve1` …",
 		},
 		{
 			Name: "role", Key: "role", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
-			Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtLeast(1)}}, Doc: "The role's name.",
+			Form: formatted(settings.OneLine, settings.Matching(`[\w.-]+`, "the name of a role")), Doc: "The role's name.",
 		},
 		{
 			Name: "principal", Key: "principal", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
-			Form: settings.Text{Validators: []validator.String{framework.Principal()}},
+			Form: settings.Text{Stored: userIDs, Formats: []settings.Format{userIDBytes}, Validators: []validator.String{framework.Principal()}},
 			Doc:  "Who has the role: a user such as `ann@pve`, a token such as `ann@pve!ci`, or a group such as `@ops`.",
 		},
 		{
@@ -61,7 +63,7 @@ func sendLine(_ context.Context, _ *proxmox.Client, params url.Values) error {
 	switch {
 	case strings.HasPrefix(principal, "@"):
 		params.Set("groups", principal[1:])
-	case strings.Contains(principal, "!"):
+	case strings.LastIndex(principal, "!") > strings.LastIndex(principal, "@"):
 		params.Set("tokens", principal)
 	default:
 		params.Set("users", principal)
@@ -75,13 +77,16 @@ func sendLine(_ context.Context, _ *proxmox.Client, params url.Values) error {
 // checkACL keeps the provider from taking its own rights away: a new line does, too, where it
 // says less than one above it.
 func checkACL(ctx context.Context, c *objects.Change) {
+	if !isCaller(ctx, c.Client, c.State.Text("principal")) && !isCaller(ctx, c.Client, c.Plan.Text("principal")) {
+		return
+	}
 	was, is := lineOf(c.State), lineOf(c.Plan)
 	at := is["path"]
 	if c.State.Exists() {
 		at = was["path"]
 	}
 	keepWay(ctx, c, at, "Permissions.Modify", func(me *caller) {
-		me.lines = slices.DeleteFunc(me.lines, func(each proxmox.Object) bool { return maps.Equal(each, was) })
+		me.lines = slices.DeleteFunc(slices.Clone(me.lines), func(each proxmox.Object) bool { return maps.Equal(each, was) })
 		me.lines = append(me.lines, is)
 	})
 }
@@ -92,17 +97,22 @@ func lineOf(d settings.Document) proxmox.Object {
 	if settings.IsFalse(d.Values["propagate"]) {
 		propagate = "0"
 	}
-	return proxmox.Object{"path": d.Text("path"), "role": d.Text("role"), "principal": d.Text("principal"), "propagate": propagate}
+	return proxmox.Object{"path": d.Text("path"), "role": d.Text("role"), "principal": userIDs.Encode(d.Text("principal")), "propagate": propagate}
 }
 
-// lines are those of the access control that the provider may see.
+// lines are those of the access control that the provider may see. They are shared: not to be changed.
 func lines(ctx context.Context, client *proxmox.Client) ([]proxmox.Object, error) {
-	all, err := client.View.List(ctx, aclPath, nil, nil)
-	seen := make([]proxmox.Object, len(all))
-	for i, each := range all {
-		line := maps.Clone(each)
-		seenLine(line)
-		seen[i] = proxmox.Object{"path": line["path"], "role": line["role"], "principal": line["principal"], "propagate": line["propagate"]}
+	listing, err := client.View.Listing(ctx, aclPath, nil, nil)
+	if err != nil {
+		return nil, err
 	}
-	return seen, err
+	return proxmox.Derive(listing, "lines", func(all []proxmox.Object) []proxmox.Object {
+		seen := make([]proxmox.Object, len(all))
+		for i, each := range all {
+			line := maps.Clone(each)
+			seenLine(line)
+			seen[i] = proxmox.Object{"path": line["path"], "role": line["role"], "principal": line["principal"], "propagate": line["propagate"]}
+		}
+		return seen
+	}), nil
 }

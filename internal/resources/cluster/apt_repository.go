@@ -4,12 +4,15 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
@@ -23,7 +26,7 @@ var aptRepository = objects.Kind{
 	Name: "apt_repository", Noun: "package repository", ID: "{node}/{handle}",
 	Doc: "One of Proxmox's own package repositories on a node, switched on or off. Proxmox VE removes none, so that deleting the resource switches it off. " +
 		"New packages are not installed by it.",
-	List: repositoriesPath, Item: repositoriesPath, Uses: map[string]string{"node": "node"},
+	List: repositoriesPath, Item: repositoriesPath, Uses: map[string]string{"node": "node"}, Check: checkRepository,
 	Calls: &objects.Calls{Always: true, Read: readRepositories, Write: writeRepository, Delete: deleteRepository},
 	Settings: settings.Group{Settings: []settings.Setting{
 		nodeSetting,
@@ -52,6 +55,8 @@ type sources struct {
 type sourcesFile struct {
 	Path         string `json:"path"`
 	Repositories []struct {
+		Types      []string `json:"Types"`
+		Suites     []string `json:"Suites"`
 		URIs       []string `json:"URIs"`
 		Components []string `json:"Components"`
 		Enabled    any      `json:"Enabled"`
@@ -109,6 +114,10 @@ func deleteRepository(ctx context.Context, client *proxmox.Client, state setting
 // is left to do. Another resource may change the node's others meanwhile.
 func switchRepository(ctx context.Context, client *proxmox.Client, node, handle string, on bool) error {
 	names := map[string]string{"node": node}
+	version, err := client.Cluster.Version(ctx)
+	if err != nil {
+		return err
+	}
 	return client.Retry(ctx, func() (again bool, err error) {
 		found, err := readSources(ctx, client, node)
 		if err != nil {
@@ -123,7 +132,7 @@ func switchRepository(ctx context.Context, client *proxmox.Client, node, handle 
 		}
 		method, params := http.MethodPut, url.Values{"handle": {handle}}
 		if !on {
-			method, params = http.MethodPost, found.entry(handle)
+			method, params = http.MethodPost, found.entry(handle, debianSuites[version.Major])
 		}
 		if params == nil {
 			return false, fmt.Errorf("the sources of node %s do not show where the package repository %q is switched on", node, handle)
@@ -134,18 +143,54 @@ func switchRepository(ctx context.Context, client *proxmox.Client, node, handle 
 	})
 }
 
-// entry are the parameters that switch off the first entry of a repository that is on.
-func (s sources) entry(handle string) url.Values {
-	product, component := "/pve", "pve-"+handle
+// debianSuites are the releases of Debian that the major versions of PVE build on.
+var debianSuites = map[int]string{8: "bookworm", 9: "trixie"}
+
+// entry are the parameters that switch off an enabled entry of a repository. PVE recognises one
+// by its type, suite, component and URI. Where none at Proxmox is left and it still reports the
+// repository as enabled, it means a mirror that Proxmox has signed.
+func (s sources) entry(handle, suite string) url.Values {
+	product, components, channel := "/pve", []string{"pve-" + handle, "pve" + handle}, handle
 	if parts := strings.SplitN(handle, "-", 3); parts[0] == "ceph" && len(parts) == 3 {
-		product, component = "/ceph-"+parts[1], parts[2]
+		product, components, channel = "/ceph-"+parts[1], []string{parts[2]}, parts[2]
 	}
+	root := "http://download.proxmox.com/debian"
+	if channel == "enterprise" {
+		root = "https://enterprise.proxmox.com/debian"
+	}
+	var mirrors []url.Values
 	for _, file := range s.files {
 		for i, each := range file.Repositories {
-			if isOn(each.Enabled) && strings.HasSuffix(strings.TrimRight(strings.Join(each.URIs, " "), "/"), product) && strings.Contains(strings.Join(each.Components, " "), component) {
-				return url.Values{"path": {file.Path}, "index": {strconv.Itoa(i)}, "enabled": {"0"}}
+			hasComponent := slices.ContainsFunc(each.Components, func(component string) bool { return slices.Contains(components, component) })
+			if !isOn(each.Enabled) || !hasComponent || !slices.Contains(each.Types, "deb") || suite != "" && !slices.Contains(each.Suites, suite) {
+				continue
+			}
+			off := url.Values{"path": {file.Path}, "index": {strconv.Itoa(i)}, "enabled": {"0"}}
+			for _, uri := range each.URIs {
+				switch uri = strings.TrimRight(uri, "/"); {
+				case uri == root+product, uri == root && product == "/pve":
+					return off
+				case product == "/pve", strings.HasSuffix(uri, product):
+					mirrors = append(mirrors, off)
+				}
 			}
 		}
 	}
-	return nil
+	if len(mirrors) != 1 {
+		return nil
+	}
+	return mirrors[0]
+}
+
+// checkRepository refuses a handle that the node does not know.
+func checkRepository(ctx context.Context, c *objects.Change) {
+	node, handle := c.Plan.Text("node"), c.Plan.Text("handle")
+	if node == "" || handle == "" {
+		return
+	}
+	found, err := readSources(ctx, c.Client, node)
+	if _, known := found.standard[handle]; err == nil && !known {
+		c.Diags.AddAttributeError(path.Root("handle"), "Unknown package repository",
+			fmt.Sprintf("Node %s knows no package repository %q. Use one of: %s.", node, handle, strings.Join(slices.Sorted(maps.Keys(found.standard)), ", ")))
+	}
 }

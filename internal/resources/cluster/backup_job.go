@@ -3,10 +3,12 @@ package cluster
 import (
 	"context"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -52,7 +54,7 @@ var backupJob = objects.Kind{
 				Doc: "The only node whose guests are backed up.",
 			},
 			{Name: "enabled", Key: "enabled", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Doc: "Whether it runs at all. PVE's default is `true`."},
-			{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtMost(512)}}, Doc: "What the job is for."},
+			{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: formatted(settings.Comment, settings.AtMost(512)), Doc: "What the job is for."},
 			{
 				Name: "mode", Key: "mode", Place: settings.Whole{}, Form: settings.Choice("snapshot", "suspend", "stop"), Absent: types.StringValue("snapshot"),
 				Doc: "What becomes of a running guest: it goes on (`snapshot`, PVE's default), is paused (`suspend`), or is shut down and started again (`stop`), which alone is sure to be consistent.",
@@ -62,8 +64,8 @@ var backupJob = objects.Kind{
 				Doc: "How backups are compressed: `zstd`, `lzo`, `gzip`, or `0` for not, PVE's default. A Proxmox Backup Server does it by itself.",
 			},
 			{
-				Name: "notes_template", Key: "notes-template", Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtMost(1024)}},
-				Doc: "The notes of each backup, in which `{{guestname}}`, `{{vmid}}`, `{{node}}` and `{{cluster}}` are replaced.",
+				Name: "notes_template", Key: "notes-template", Place: settings.Whole{}, Form: formatted(settings.OneLine|settings.Latin1, settings.AtMost(1024), notesTemplate),
+				Doc: "The notes of each backup, in which `{{guestname}}`, `{{vmid}}`, `{{node}}` and `{{cluster}}` are replaced. It is one line: a backslash and `n` stand for a line break, two backslashes for one.",
 			},
 			{Name: "protected", Key: "protected", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Keeps the backups from being deleted, by `retention` too."},
 			{
@@ -76,7 +78,7 @@ var backupJob = objects.Kind{
 			},
 		},
 		Groups: []*settings.Group{
-			{Name: "retention", Settings: retention, Doc: "How many backups of each guest are kept, of those on the storage. Left out, the storage's own rule holds."},
+			{Name: "retention", Settings: jobRetention(), Doc: "How many backups of each guest are kept, of those on the storage. Left out, the storage's own rule holds."},
 			{
 				Name: "fleecing", Doc: "Where VMs write what changes during a backup, so that a slow storage for backups does not slow them down.",
 				Settings: []settings.Setting{
@@ -89,7 +91,21 @@ var backupJob = objects.Kind{
 }
 
 // calendarEvent is when a job is due.
-var calendarEvent = settings.Text{Validators: []validator.String{stringvalidator.LengthBetween(1, 128)}}
+var calendarEvent = settings.Text{
+	Stored: settings.OneLine, Formats: []settings.Format{settings.CalendarEvent}, Validators: []validator.String{stringvalidator.LengthBetween(1, 128)},
+}
+
+var notesPart = regexp.MustCompile(`\\.|\{\{[^\s{}]+\}\}`)
+
+// notesTemplate rejects the variables and escape sequences that PVE does not know.
+func notesTemplate(template string) string {
+	for _, part := range notesPart.FindAllString(template, -1) {
+		if !slices.Contains([]string{`\n`, `\\`, "{{cluster}}", "{{guestname}}", "{{node}}", "{{vmid}}"}, part) {
+			return "contains " + part + `, and Proxmox VE knows only {{cluster}}, {{guestname}}, {{node}}, {{vmid}}, \n and \\`
+		}
+	}
+	return ""
+}
 
 // retention is how many backups are kept.
 var retention = []settings.Setting{
@@ -100,6 +116,15 @@ var retention = []settings.Setting{
 	kept("weekly", settings.Integer{}, "The last one of how many weeks."),
 	kept("monthly", settings.Integer{}, "The last one of how many months."),
 	kept("yearly", settings.Integer{}, "The last one of how many years."),
+}
+
+// jobRetention is the retention of a job, which PVE does not store as it was sent: false and 0 may get lost.
+func jobRetention() []settings.Setting {
+	rows := slices.Clone(retention)
+	for i := range rows {
+		rows[i].Absent, _ = rows[i].Form.Parse("0")
+	}
+	return rows
 }
 
 func kept(what string, form settings.Form, doc string) settings.Setting {
@@ -124,16 +149,43 @@ func checkBackupJob(_ context.Context, c *objects.Change) {
 	if !c.Plan.Exists() {
 		return
 	}
-	ways := 0
-	for _, name := range []string{"all", "pool", "guests"} {
-		if way := c.Plan.Values[name]; !settings.IsNull(way) && !way.Equal(types.BoolValue(false)) {
+	ways, unknown := 0, 0
+	all, pool, guests := c.Plan.Values["all"], c.Plan.Values["pool"], c.Plan.Values["guests"]
+	for i, chosen := range []bool{settings.IsTrue(all), !settings.IsNull(pool), !isEmptySet(guests)} {
+		if []attr.Value{all, pool, guests}[i].IsUnknown() {
+			unknown++
+		} else if chosen {
 			ways++
 		}
 	}
-	if ways != 1 {
+	if ways > 1 || ways+unknown == 0 {
 		c.Diags.AddAttributeError(path.Root("guests"), "Which guests are backed up?", "Set one of guests, pool, and all = true.")
 	}
-	if !settings.IsNull(c.Plan.Values["exclude"]) && settings.IsNull(c.Plan.Values["all"]) {
+	if exclude := c.Plan.Values["exclude"]; !exclude.IsUnknown() && !isEmptySet(exclude) && !all.IsUnknown() && !settings.IsTrue(all) {
 		c.Diags.AddAttributeError(path.Root("exclude"), "Only of all guests some can be left out", "Set all = true, or leave exclude out.")
+	}
+	if fleecing := settings.Fields(c.Plan.Values["fleecing"]); settings.IsTrue(fleecing["enabled"]) && settings.IsNull(fleecing["storage"]) {
+		c.Diags.AddAttributeError(path.Root("fleecing"), "Missing storage for fleecing", "Set fleecing.storage, or enabled = false.")
+	}
+	checkJobRetention(c)
+}
+
+// checkJobRetention refuses a retention that PVE rejects, or turns into keep_all.
+func checkJobRetention(c *objects.Change) {
+	given, limits := false, false
+	counts := settings.Fields(c.Plan.Values["retention"])
+	for _, value := range counts {
+		if value.IsUnknown() {
+			return
+		}
+		count, _ := value.(types.Int64)
+		given, limits = given || !value.IsNull(), limits || count.ValueInt64() > 0
+	}
+	switch keepsAll := settings.IsTrue(counts["keep_all"]); {
+	case keepsAll && limits:
+		c.Diags.AddAttributeError(path.Root("retention"), "Conflicting retention of the backup job", "keep_all = true keeps every backup. Remove it, or the numbers beside it.")
+	case given && !keepsAll && !limits:
+		c.Diags.AddAttributeError(path.Root("retention"), "The retention of the backup job has no number above 0",
+			"Proxmox VE would keep all backups. Set keep_all = true for that, set a number, or remove retention to use that of the storage.")
 	}
 }

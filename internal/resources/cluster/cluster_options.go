@@ -1,10 +1,10 @@
 package cluster
 
 import (
+	"net/netip"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
-	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -32,12 +32,12 @@ var clusterOptions = objects.Kind{
 		Settings: []settings.Setting{
 			{Name: "id", Key: "id", Place: settings.Whole{}, Source: settings.Reported, Absent: theCluster, Form: settings.Text{}, Doc: "Always `cluster`."},
 			option("console", settings.Choice("vv", "html5", "xtermjs"), "The console that opens by default."),
-			option("description", settings.Text{}, "The notes of the cluster."),
-			option("email_from", settings.Text{}, "The sender of PVE's mails."),
-			option("http_proxy", settings.Text{}, "The proxy that PVE loads updates and images through, such as `http://proxy.example.com:3128`."),
-			option("keyboard", settings.Text{}, "The keyboard of VMs in the console, such as `de` or `en-us`."),
-			option("language", settings.Text{}, "The language of the web interface."),
-			option("mac_prefix", settings.Text{Fold: strings.ToUpper}, "What new MAC addresses begin with. PVE's default is `BC:24:11`."),
+			option("description", formatted(settings.NotZero, settings.AtMost(64<<10)), "The notes of the cluster."),
+			option("email_from", formatted(settings.OneLine|settings.ASCII, mailAddress), "The sender of PVE's mails."),
+			option("http_proxy", formatted(settings.OneLine|settings.Bytes, settings.Matching(`http://.*`, "a URL that begins with http://")), "The proxy that PVE loads updates and images through, such as `http://proxy.example.com:3128`."),
+			option("keyboard", formatted(settings.OneLine, settings.Matching(`[a-z]{2}(-[a-z]{2})?`, `a layout such as "de" or "en-us"`)), "The keyboard of VMs in the console, such as `de` or `en-us`."),
+			option("language", formatted(settings.OneLine, settings.Matching(`[a-z]{2,3}(_[A-Z]{2})?`, `a language such as "de" or "pt_BR"`)), "The language of the web interface."),
+			option("mac_prefix", settings.Text{Fold: strings.ToUpper, Formats: []settings.Format{macPrefix}}, "What new MAC addresses begin with. PVE's default is `BC:24:11`."),
 			option("max_workers", settings.Integer{Least: 1}, "How many guests are migrated or stopped at once when a node is."),
 			{
 				Name: "registered_tags", Key: "registered-tags", Place: settings.Whole{}, Form: settings.TextSet{Spelling: settings.TagList, Validators: []validator.Set{setvalidator.ValueStringsAre(framework.Tag())}},
@@ -45,8 +45,8 @@ var clusterOptions = objects.Kind{
 			},
 		},
 		Groups: []*settings.Group{
-			{Name: "migration", Doc: "How guests are migrated.", Settings: transport("migration")},
-			{Name: "replication", Doc: "How volumes are replicated, from PVE 9 on.", Settings: transport("replication")},
+			{Name: "migration", Doc: "How guests are migrated.", Settings: transport("migration", "")},
+			{Name: "replication", Doc: "How volumes are replicated, from PVE 9 on.", Settings: transport("replication", "9.0")},
 			{Name: "next_id", Doc: "Where PVE looks for the id of a new guest. This provider looks in its own `vmid_range`.", Settings: []settings.Setting{
 				property("next-id", "lower", settings.Integer{Least: framework.MinVMID}, "The lowest id. PVE's default is 100."),
 				property("next-id", "upper", settings.Integer{Least: framework.MinVMID}, "The id before which it ends. PVE's default is 1000000."),
@@ -67,20 +67,31 @@ var clusterOptions = objects.Kind{
 				property("tag-style", "shape", settings.Choice("full", "circle", "dense", "none"), "Their shape in the tree."),
 				property("tag-style", "ordering", settings.Choice("config", "alphabetical"), "Their order."),
 				property("tag-style", "case-sensitive", settings.Boolean{}, "Whether tags differ by case."),
-				property("tag-style", "color-map", settings.TextSet{Spelling: settings.SemicolonList}, "Their colours, each as the tag, the background and maybe the text: `prod:ff0000:ffffff`."),
+				property("tag-style", "color-map", settings.TextSet{Spelling: settings.SemicolonList.As(settings.OneLine, tagColors)}, "Their colours, each as the tag, the background and maybe the text: `prod:ff0000:ffffff`."),
 			}},
 			{Name: "user_tag_access", Doc: "Which tags users may give who may not change these options.", Settings: []settings.Setting{
 				property("user-tag-access", "user-allow", settings.Choice("none", "list", "existing", "free"), "Any (`free`, PVE's default), those that are there (`existing`) or in the list, those in the `list`, or `none`."),
-				property("user-tag-access", "user-allow-list", settings.TextSet{Spelling: settings.SemicolonList}, "The list."),
+				property("user-tag-access", "user-allow-list", settings.TextSet{Spelling: settings.SemicolonList.As(settings.OneLine, plainTag)}, "The list."),
 			}},
 			{Name: "webauthn", Doc: "The second factor by WebAuthn.", Settings: []settings.Setting{
-				property("webauthn", "rp", settings.Text{}, "The relying party: a name that is shown."), property("webauthn", "origin", settings.Text{}, "The URL that users open."),
-				property("webauthn", "id", settings.Text{}, "The domain in that. Another one makes all keys useless."),
+				property("webauthn", "rp", formatted(settings.OneLine|settings.Latin1), "The relying party: a name that is shown."),
+				property("webauthn", "origin", formatted(settings.OneLine|settings.Latin1), "The URL that users open."),
+				property("webauthn", "id", formatted(settings.OneLine|settings.Latin1), "The domain in that. Another one makes all keys useless."),
 				property("webauthn", "allow-subdomains", settings.Boolean{}, "Whether domains within it are fine. PVE's default is `true`."),
 			}},
 		},
 	},
 }
+
+var (
+	macPrefix   = settings.Matching(`(?i)[a-f0-9][02468ace](:[a-f0-9]{2}){0,5}:?`, `the beginning of a unicast MAC address, such as "BC:24:11"`)
+	plainTag    = settings.Matching(`\w[\w+.-]*`, "a set of tags: ASCII letters, digits and _, and after the first character also -, + and .")
+	tagColors   = settings.Matching(`\w[\w+.-]*(:[0-9A-Fa-f]{6}){1,2}`, `a set of tags with their colours, such as "prod:ff0000" or "prod:ff0000:ffffff"`)
+	sendingCIDR = settings.Accepting(func(text string) bool {
+		_, err := netip.ParsePrefix(text)
+		return err == nil
+	}, `a network such as "10.0.0.0/24"`)
+)
 
 // option is a key of the options.
 func option(key string, form settings.Form, doc string) settings.Setting {
@@ -94,14 +105,14 @@ func property(key, name string, form settings.Form, doc string) settings.Setting
 
 // transport is how nodes send each other volumes and memory. The network is first: the type
 // that PVE wants beside it is the one that is left out where both go.
-func transport(key string) []settings.Setting {
+func transport(key, since string) []settings.Setting {
 	typ := settings.Prop{Name: "type", Off: "secure"}
 	return []settings.Setting{
 		{
-			Name: "network", Key: key, Place: sendingNetwork{settings.Prop{Name: "network", Head: &typ}}, Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
+			Name: "network", Key: key, Place: sendingNetwork{settings.Prop{Name: "network", Head: &typ}}, Form: formatted(settings.OneLine, sendingCIDR), Since: since,
 			Doc: "The network that it takes, such as `10.0.0.0/24`.",
 		},
-		{Name: "type", Key: key, Place: typ, Form: settings.Choice("secure", "insecure"), Doc: "`secure`, PVE's default, by SSH, or `insecure`, which is faster and can be read on its way."},
+		{Name: "type", Key: key, Place: typ, Since: since, Form: settings.Choice("secure", "insecure"), Doc: "`secure`, PVE's default, by SSH, or `insecure`, which is faster and can be read on its way."},
 	}
 }
 

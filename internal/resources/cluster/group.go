@@ -16,22 +16,22 @@ var group = objects.Kind{
 	Name: "group", Noun: "group", Plural: "groups", ID: "{name}",
 	Doc: "A group of users, who have the rights that are given to the group. Who is in it is said by each `proxmox_user`. " +
 		"With a group go its rights and memberships; the users stay.",
-	List: "/access/groups", Item: "/access/groups/{groupid}", Blank: true,
-	Check: func(ctx context.Context, c *objects.Change) {
-		gone := "@" + c.State.Text("name")
-		if !c.State.Exists() || gone == "@"+c.Plan.Text("name") {
-			return
-		}
-		warnOfRights(ctx, c, "group "+gone[1:], func(line proxmox.Object) bool { return line["principal"] == gone })
-		keepWay(ctx, c, "/access/groups", "Group.Allocate", func(me *caller) {
-			me.groups = slices.DeleteFunc(me.groups, func(each string) bool { return each == gone })
-		})
-	},
+	List: "/access/groups", Item: "/access/groups/{groupid}", ByItem: true, Blank: true,
+	Deletion: objects.Deletion{Warn: checkGroupDeletion},
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "name", Key: "groupid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
 			Form: settings.Text{Validators: []validator.String{framework.GroupName()}}, Doc: "The group's name.",
 		},
-		{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: settings.Text{}, Doc: "What the group is for."},
+		{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: userText, Doc: "What the group is for."},
 	}},
+}
+
+// checkGroupDeletion names the ACL entries that go with a group, and keeps the provider's own.
+func checkGroupDeletion(ctx context.Context, c *objects.Change) {
+	gone := "@" + c.State.Text("name")
+	warnOfRights(ctx, c, "group "+gone[1:], func(line proxmox.Object) bool { return line["principal"] == gone })
+	keepWay(ctx, c, "/access/groups", "Group.Allocate", func(me *caller) {
+		me.groups = slices.DeleteFunc(me.groups, func(each string) bool { return each == gone })
+	})
 }

@@ -28,8 +28,7 @@ var haRule = objects.Kind{
 		"The guests have to be under HA: see `ha` of `proxmox_vm` and `proxmox_container`. PVE refuses rules that contradict each other.",
 	List: "/cluster/ha/rules", Item: "/cluster/ha/rules/{rule}", Guarded: true, Always: []string{"type"},
 	Since: 9, Instead: "It has HA groups: see proxmox_ha_group.",
-	Seen: func(rule proxmox.Object) { rule["resources"] = haKind.ReplaceAllString(rule["resources"], "") },
-	Sent: sendRule, Check: checkRule, Guests: guestsIn("guests"),
+	Seen: seeRule, Sent: sendRule, Check: checkRule, Guests: guestsIn("guests"),
 	Settings: settings.Group{Arrange: arrangeRule, Settings: []settings.Setting{
 		haName("rule", "The rule's name."),
 		{
@@ -48,7 +47,7 @@ var haRule = objects.Kind{
 			Doc:  "`positive` keeps the guests on one node, `negative` each on another. PVE rather leaves one stopped than to break it.",
 		},
 		{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether the rule holds. PVE's default is `true`."},
-		haComment,
+		haComment(ruleComment),
 		{Name: "type", Key: "type", Place: settings.Whole{}, Source: settings.Reported, Fixed: true, Form: settings.Text{}, Doc: "What PVE calls such a rule: `node-affinity` or `resource-affinity`."},
 	}},
 }
@@ -58,9 +57,7 @@ var haGroup = objects.Kind{
 	Doc:  "A group of nodes that guests under HA run on, in PVE 8: a guest joins it by `ha = { group = … }`. PVE 9 has made rules of groups, which are `proxmox_ha_rule`.",
 	List: "/cluster/ha/groups", Item: "/cluster/ha/groups/{group}", Guarded: true,
 	Until: 8, Instead: "It has made rules of its groups: replace this resource by a proxmox_ha_rule, and import the rule that PVE has made.",
-	Check: func(_ context.Context, change *objects.Change) {
-		change.Client.View.Expect("HA group", change.Plan.Text("name"))
-	},
+	Check: checkHAGroup, Deletion: objects.Deletion{UsedBy: guestsOfHAGroup},
 	Settings: settings.Group{Settings: []settings.Setting{
 		haName("group", "The group's name."),
 		haNodes("The nodes, by name, with their priorities: guests run on the nodes that are there with the highest one."),
@@ -72,18 +69,46 @@ var haGroup = objects.Kind{
 			Name: "failback", Key: "nofailback", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true),
 			Doc: "Whether a guest moves to a node of a higher priority once that is there again. PVE's default is `true`.",
 		},
-		haComment,
+		haComment(settings.Comment | settings.Latin1),
 	}},
 }
 
 var (
 	affinities = []string{"positive", "negative"}
 	// haKind is what stands before the id of a guest in HA, as in "vm:110".
-	haKind    = regexp.MustCompile(`\b(vm|ct):`)
-	haComment = settings.Setting{
-		Name: "comment", Key: "comment", Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtMost(4096)}}, Doc: "What it is for.",
-	}
+	haKind = regexp.MustCompile(`\b(vm|ct):`)
 )
+
+// ruleComment is how PVE stores the comment of a rule, unlike all others.
+const ruleComment = settings.Percent | settings.NotZero
+
+func haComment(how settings.Stored) settings.Setting {
+	return settings.Setting{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: formatted(how, settings.AtMost(4096)), Doc: "What it is for."}
+}
+
+// seeRule brings a rule into the form in which it is sent.
+func seeRule(rule proxmox.Object) {
+	rule["resources"], rule["comment"] = haKind.ReplaceAllString(rule["resources"], ""), ruleComment.Encode(rule["comment"])
+}
+
+func checkHAGroup(_ context.Context, c *objects.Change) {
+	c.Client.View.Expect("HA group", c.Plan.Text("name"))
+	if c.Plan.Exists() && settings.IsNull(c.Plan.Values["nodes"]) {
+		c.Diags.AddAttributeError(path.Root("nodes"), "Missing nodes of the HA group", "Name at least one node, such as nodes = { pve1 = 1 }.")
+	}
+}
+
+// guestsOfHAGroup are the guests under HA that are in a group.
+func guestsOfHAGroup(ctx context.Context, c *objects.Change) ([]string, error) {
+	resources, err := c.Client.View.List(ctx, "/cluster/ha/resources", nil, nil)
+	var guests []string
+	for _, resource := range resources {
+		if resource["group"] == c.State.Text("name") {
+			guests = append(guests, "guest "+haKind.ReplaceAllString(resource["sid"], ""))
+		}
+	}
+	return guests, err
+}
 
 func haName(key, doc string) settings.Setting {
 	return settings.Setting{

@@ -29,6 +29,7 @@ type caller struct {
 func callerOf(ctx context.Context, client *proxmox.Client) (me *caller, known bool) {
 	me = &caller{}
 	me.user, me.token = client.Caller()
+	me.user, me.token = userIDs.Encode(me.user), userIDs.Encode(me.token)
 	var failed [3]error
 	var users []proxmox.Object
 	users, failed[0] = client.View.List(ctx, usersPath, nil, withTokens)
@@ -46,6 +47,17 @@ func callerOf(ctx context.Context, client *proxmox.Client) (me *caller, known bo
 		}
 	}
 	return me, known
+}
+
+// isCaller reports whether ACL entries of a principal can decide what the provider may do.
+func isCaller(ctx context.Context, client *proxmox.Client, principal string) bool {
+	me, token := client.Caller()
+	group, isGroup := strings.CutPrefix(principal, "@")
+	if !isGroup {
+		return principal != "" && (principal == me || principal == token)
+	}
+	own, err := client.View.List(ctx, userPath, map[string]string{"userid": userIDs.Encode(me)}, nil)
+	return err != nil || len(own) != 1 || slices.Contains(strings.Fields(own[0]["groups"]), group)
 }
 
 // join has the user be in these groups alone.
@@ -123,11 +135,12 @@ func warnOfRights(ctx context.Context, c *objects.Change, what string, names fun
 	var going []string
 	for _, line := range all {
 		if names(line) {
-			going = append(going, fmt.Sprintf("%s has %s on %s", line["principal"], line["role"], line["path"]))
+			going = append(going, fmt.Sprintf("%s has %s on %s", userIDs.Decode(line["principal"]), line["role"], line["path"]))
 		}
 	}
 	if len(going) > 0 {
-		c.Diags.AddWarning("With the "+what+" go rights", "Proxmox VE deletes with it what the access control says of it, and a new one of its name does not get it back: "+
-			strings.Join(going, "; ")+". Where this run deletes these lines by resources of their own, nothing else goes.")
+		// One summary for all objects, so that the CLI folds these warnings.
+		c.Diags.AddWarning("ACL entries are deleted with the object that they name", "Proxmox VE deletes these with the "+what+", and a new one of that name does not get them back: "+
+			objects.Listed(going)+". Entries that this run destroys by their own proxmox_acl are no additional loss.")
 	}
 }

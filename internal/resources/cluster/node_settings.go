@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"regexp"
 	"strconv"
@@ -36,7 +37,10 @@ var nodeSettings = objects.Kind{
 				Name: "node", Key: "node", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
 				Form: settings.Text{Validators: []validator.String{framework.NodeName()}}, Doc: "The node's name.",
 			},
-			{Name: "timezone", Key: "timezone", Place: settings.Whole{}, Kept: true, Form: settings.Text{}, Doc: "The time zone, such as `Europe/Berlin`."},
+			{
+				Name: "timezone", Key: "timezone", Place: settings.Whole{}, Kept: true, Doc: "The time zone, such as `Europe/Berlin`.",
+				Form: formatted(settings.OneLine, settings.Matching(`[A-Z][\w+/-]+`, `a time zone such as "Europe/Berlin" or "UTC"`)),
+			},
 			{
 				Name: "hosts", Key: "data", Place: ownHosts{}, Form: settings.TextSet{Spelling: hostLines, Validators: []validator.Set{setvalidator.ValueStringsAre(hostLine)}},
 				Doc: "Lines for `/etc/hosts`, each an address and its names: `192.0.2.10 nas.example.com nas`. They stand between two marks; nobody's other lines are touched.",
@@ -46,12 +50,12 @@ var nodeSettings = objects.Kind{
 			{Name: "dns", Doc: "How the node finds addresses.", Settings: []settings.Setting{
 				{
 					Name: "servers", Key: "dns", Place: settings.Whole{}, Kept: true, Doc: "The name servers' addresses, three at most, in their order.",
-					Form: settings.TextList{Spelling: settings.BlankList, Validators: []validator.List{listvalidator.SizeBetween(1, 3), listvalidator.ValueStringsAre(framework.IP())}},
+					Form: settings.TextList{Spelling: settings.BlankList, Validators: []validator.List{listvalidator.SizeBetween(1, 3), listvalidator.UniqueValues(), listvalidator.ValueStringsAre(framework.IP())}},
 				},
 				{Name: "search_domain", Key: "search", Place: settings.Whole{}, Kept: true, Form: settings.Text{Validators: []validator.String{framework.DNSName()}}, Doc: "The domain of names without one."},
 			}},
 			{Name: "options", Doc: "What PVE does with the node.", Settings: []settings.Setting{
-				{Name: "description", Key: "description", Place: settings.Whole{}, Form: settings.Text{}, Doc: "The node's notes."},
+				{Name: "description", Key: "description", Place: settings.Whole{}, Form: formatted(settings.NotZero, settings.AtMost(64<<10)), Doc: "The node's notes."},
 				{
 					Name: "wake_on_lan_mac", Key: "wakeonlan", Place: settings.Prop{Name: "mac", Bare: true, Alone: true}, Doc: "The MAC address by which others wake it up.",
 					Form: settings.Text{Fold: strings.ToUpper, Validators: []validator.String{framework.MAC()}},
@@ -87,6 +91,12 @@ var (
 	hostLine = stringvalidator.RegexMatches(regexp.MustCompile(`^[0-9a-fA-F.:]+(\s+[A-Za-z0-9.-]+)+$`), `must be an address and its names, such as "192.0.2.10 nas.example.com nas"`)
 	// hostLines are lines of /etc/hosts.
 	hostLines = settings.ListSpelling{
+		Stored: settings.OneLine,
+		Formats: []settings.Format{settings.Accepting(func(line string) bool {
+			address, _, _ := strings.Cut(strings.Join(strings.Fields(line), " "), " ")
+			_, err := netip.ParseAddr(address)
+			return err == nil
+		}, "a set of lines that begin with an IP address")},
 		Split: func(text string) ([]string, error) {
 			return strings.FieldsFunc(text, func(r rune) bool { return r == '\n' }), nil
 		},

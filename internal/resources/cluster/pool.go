@@ -3,12 +3,16 @@ package cluster
 import (
 	"context"
 	"regexp"
+	"slices"
+	"strings"
+	"unicode"
 
 	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/framework/objects"
 	"terraform-provider-proxmox/internal/framework/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 
+	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 )
 
@@ -19,7 +23,7 @@ var pool = objects.Kind{
 	Name: "pool", Noun: "pool", Plural: "pools", ID: "{name}",
 	Doc: "A pool, which groups guests and storages: what a user or a token may do with a pool, it may do with all that is in it. " +
 		"Guests join one by their own `pool`. It can be deleted once it is empty.",
-	List: "/pools", Item: "/pools?{poolid}", Blank: true,
+	List: "/pools", Item: "/pools?{poolid}", ByItem: true, Blank: true,
 	Scope: "pool",
 	Hides: func(pool proxmox.Object) bool { return reserved.MatchString(pool["poolid"]) },
 	Settings: settings.Group{Settings: []settings.Setting{
@@ -28,9 +32,45 @@ var pool = objects.Kind{
 			Form: settings.Text{Validators: []validator.String{framework.PoolName()}},
 			Doc:  "The pool's name. One within another is named by both: `prod/web`, up to three deep.",
 		},
-		{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: settings.Text{}, Doc: "What the pool is for."},
+		{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: userText, Doc: "What the pool is for."},
 	}},
-	Check: func(_ context.Context, change *objects.Change) {
-		change.Client.View.Expect("pool", change.Plan.Text("name"))
-	},
+	Check: checkPool, Deletion: objects.Deletion{UsedBy: membersOfPool},
+}
+
+// checkPool refuses a new name that PVE 9 does not take.
+func checkPool(ctx context.Context, c *objects.Change) {
+	name := c.Plan.Text("name")
+	c.Client.View.Expect("pool", name)
+	leaf := name[strings.LastIndex(name, "/")+1:]
+	if leaf == "" || name == c.State.Text("name") || unicode.IsLetter(rune(leaf[0])) {
+		return
+	}
+	if version, err := c.Client.Cluster.Version(ctx); err == nil && version.AtLeast(9, 0) {
+		c.Diags.AddAttributeError(path.Root("name"), "Invalid name of a pool", "From Proxmox VE 9 on the name of a new pool has to begin with a letter.")
+	}
+}
+
+// membersOfPool are the guests, storages and pools in a pool, as far as the token sees them.
+func membersOfPool(ctx context.Context, c *objects.Change) ([]string, error) {
+	name := c.State.Text("name")
+	found, err := c.Client.Objects.Read(ctx, "/pools?{poolid}", map[string]string{"poolid": name}, nil)
+	if err != nil || len(found) != 1 {
+		return nil, err
+	}
+	var members []string
+	for _, member := range proxmox.Inner(found[0]["members"]) {
+		if member["type"] == "storage" {
+			members = append(members, "storage "+member["storage"])
+		} else {
+			members = append(members, "guest "+member["vmid"])
+		}
+	}
+	all, err := c.Client.View.List(ctx, "/pools", nil, nil)
+	for _, each := range all {
+		if strings.HasPrefix(each["poolid"], name+"/") {
+			members = append(members, "pool "+each["poolid"])
+		}
+	}
+	slices.Sort(members)
+	return slices.Compact(members), err
 }

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/url"
@@ -10,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
-	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -27,29 +27,39 @@ var replicationJob = objects.Kind{
 	Doc: "A job that copies the volumes of a guest to another node, for guests that this provider has not made: its own have `replication`. Only volumes on ZFS are copied. " +
 		"With the job its copies go, which PVE does within some minutes. A job that exists already is taken over by an import alone.",
 	List: "/cluster/replication", Item: "/cluster/replication/{id}",
-	Check: checkReplicationJob, Sent: sendReplicationJob, After: awaitRemoval, Guests: guestOfReplication,
-	Settings: settings.Group{Arrange: arrangeReplicationJob, Settings: []settings.Setting{
+	Adjust: keepTarget, Check: checkReplicationJob, Sent: sendReplicationJob, After: awaitRemoval, Guests: guestOfReplication,
+	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "id", Key: "id", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Doc: "The guest's id, and the number of the job among those of the guest: `110-0`.",
 			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[1-9][0-9]{2,8}-[0-9]{1,9}$`), `must be a guest's id and a number, such as "110-0"`)}},
 		},
 		{
 			Name: "target", Key: "target", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{Validators: []validator.String{framework.NodeName()}},
-			Doc: "The node that the volumes are copied to. When the guest moves there, PVE turns the job round: that makes no difference here.",
+			Doc: "The node that the volumes are copied to. Migrations make PVE swap the targets of a guest's jobs: there is no diff while the guest is on this node, or any of its jobs has it as target.",
 		},
 		{Name: "schedule", Key: "schedule", Place: settings.Whole{}, Form: calendarEvent, Absent: types.StringValue("*/15"), Doc: "When what has changed is copied, such as `*/5` or `mon..fri 22:00`. PVE's default is `*/15`."},
 		{Name: "rate_mbps", Key: "rate", Place: settings.Whole{}, Form: settings.Number{Least: 1}, Doc: "How much is copied in a second at most, in MB."},
 		{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether it is copied at all. PVE's default is `true`."},
-		haComment,
+		haComment(settings.Comment),
 		{Name: "source", Key: "source", Place: settings.Whole{}, Source: settings.Reported, Form: settings.Text{}, Doc: "The node that the guest is on."},
 	}},
 }
 
-// arrangeReplicationJob keeps a job whose guest has moved to the target: it copies back to
-// where that was.
-func arrangeReplicationJob(config, planned, held map[string]attr.Value) {
-	if settings.IsKnown(config["target"]) && settings.IsSame(config["target"], held["source"]) {
-		planned["target"] = held["target"]
+// keepTarget keeps a job whose target has changed by migrations. PVE points the job that had
+// the guest's new node at the old one, so that targets wander among the jobs of a guest. The
+// configured node has its copy as long as the guest is there, or one of its jobs points there.
+func keepTarget(ctx context.Context, c *objects.Change) {
+	wanted, guest := c.Plan.Text("target"), guestOfReplication(c.State)
+	if wanted == "" || wanted == c.State.Text("target") || c.Plan.Text("id") != c.State.Text("id") || guest == nil {
+		return
+	}
+	jobs, err := c.Client.View.ReplicationJobs(ctx)
+	framework.AddError(c.Diags, "list the replication jobs", err)
+	listed, _, _ := c.Client.View.Guest(ctx, guest[0]) // A token that may not see it still has the job's source.
+	if wanted == cmp.Or(listed.Node, c.State.Text("source")) || slices.ContainsFunc(jobs, func(job proxmox.ReplicationJob) bool {
+		return int(job.Guest) == guest[0] && job.Target == wanted && job.Removing == ""
+	}) {
+		c.Plan.Values["target"] = c.State.Values["target"]
 	}
 }
 

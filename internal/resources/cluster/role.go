@@ -19,8 +19,8 @@ var role = objects.Kind{
 	Name: "role", Noun: "role", Plural: "roles", ID: "{name}",
 	Doc: "A role: a set of privileges, which `proxmox_acl` gives to somebody on a path. " +
 		"With a role go all lines of the access control that name it.",
-	List: rolesPath, Item: "/access/roles/{roleid}", Blank: true,
-	Seen: seenRole, Check: checkRole,
+	List: rolesPath, Item: "/access/roles/{roleid}", ByItem: true, Blank: true,
+	Seen: seenRole, Check: checkRole, Deletion: objects.Deletion{Warn: checkRoleDeletion},
 	Hides: func(role proxmox.Object) bool { return role["special"] == "1" },
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
@@ -52,15 +52,17 @@ func seenRole(role proxmox.Object) {
 	role["privs"] = strings.Join(held, ",")
 }
 
-// checkRole names privileges that this version of PVE does not know, and tells what goes
-// with a role.
+// checkRoleDeletion names the ACL entries that go with a role, and keeps the provider's own.
+func checkRoleDeletion(ctx context.Context, c *objects.Change) {
+	name := c.State.Text("name")
+	warnOfRights(ctx, c, "role "+name, func(line proxmox.Object) bool { return line["role"] == name })
+	keepWay(ctx, c, "/access", "Sys.Modify", func(me *caller) { me.roles[name] = nil })
+}
+
+// checkRole names privileges that this version of PVE does not know.
 func checkRole(ctx context.Context, c *objects.Change) {
 	was, is := c.State.Text("name"), c.Plan.Text("name")
 	wanted := c.Plan.List("privileges")
-	if was != "" && was != is {
-		warnOfRights(ctx, c, "role "+was, func(line proxmox.Object) bool { return line["role"] == was })
-		keepWay(ctx, c, "/access", "Sys.Modify", func(me *caller) { me.roles[was] = nil })
-	}
 	if was != "" && was == is && settings.IsKnown(c.Plan.Values["privileges"]) {
 		keepWay(ctx, c, "/access", "Sys.Modify", func(me *caller) { me.roles[was] = wanted })
 	}

@@ -22,14 +22,15 @@ import (
 
 var user = objects.Kind{
 	Name: "user", Noun: "user", Loses: []string{"groups"}, Plural: "users", ID: "{user_id}",
-	Doc:  "A user. With one go its tokens, its rights and theirs.",
-	List: usersPath, Query: withTokens, Item: userPath, Blank: true,
-	Check: checkUser, Apart: changePassword,
+	Doc: "A user. Deleting it also deletes its API tokens, its second factors and the ACL entries of the user and its tokens. " +
+		"`root@pam` can be imported and changed, and is never deleted: use a `removed` block to stop managing it.",
+	List: usersPath, Query: withTokens, Item: userPath, ByItem: true, Blank: true,
+	Check: checkUser, Apart: changePassword, Deletion: objects.Deletion{Refuse: keepRoot, Warn: checkUserDeletion},
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "user_id", Key: "userid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
-			Form: settings.Text{Validators: []validator.String{framework.UserID()}},
-			Doc:  "The user's name with its realm, such as `ann@pve`.",
+			Form: userID,
+			Doc:  "The user's name with its realm, such as `ann@pve`: at most 64 characters, any but whitespace, `:` and `/`.",
 		},
 		{
 			Name: "password_wo", Key: "password", Place: settings.Whole{}, Source: settings.Secret,
@@ -51,10 +52,10 @@ var user = objects.Kind{
 			Form: settings.Boolean{}, Doc: "Whether the user and its tokens may sign in. Default: `true`.",
 		},
 		{Name: "expires_at", Key: "expire", Place: settings.Whole{}, Absent: never, Form: moment, Doc: "When the user may no longer sign in, such as `2027-01-31T00:00:00Z`. Default: never."},
-		{Name: "first_name", Key: "firstname", Place: settings.Whole{}, Form: settings.Text{}, Doc: "The first name."},
-		{Name: "last_name", Key: "lastname", Place: settings.Whole{}, Form: settings.Text{}, Doc: "The last name."},
-		{Name: "email", Key: "email", Place: settings.Whole{}, Form: settings.Text{}, Doc: "The address to which Proxmox VE writes."},
-		{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: settings.Text{}, Doc: "Who it is."},
+		{Name: "first_name", Key: "firstname", Place: settings.Whole{}, Form: formatted(settings.NotZero, settings.AtMost(1024)), Doc: "The first name."},
+		{Name: "last_name", Key: "lastname", Place: settings.Whole{}, Form: formatted(settings.NotZero, settings.AtMost(1024)), Doc: "The last name."},
+		{Name: "email", Key: "email", Place: settings.Whole{}, Form: formatted(settings.OneLine, mailAddress, settings.AtMost(254)), Doc: "The address to which Proxmox VE writes."},
+		{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: formatted(settings.NotZero, settings.AtMost(2048)), Doc: "Who it is."},
 	}},
 }
 
@@ -66,31 +67,76 @@ const (
 // withTokens has the list of users tell their groups and tokens.
 var withTokens = url.Values{"full": {"1"}}
 
-// checkUser keeps the provider from shutting itself out, and tells what goes with a user.
-func checkUser(ctx context.Context, c *objects.Change) {
-	was := c.State.Text("user_id")
-	if was == "" {
+// userIDs is how PVE stores the ids of users and tokens.
+const userIDs = settings.Latin1
+
+var (
+	// userText is a text in user.cfg, which PVE percent-encodes itself.
+	userText = settings.Text{Stored: settings.NotZero}
+	// userIDBytes rejects the ids that PVE stores and cannot find again.
+	userIDBytes = settings.Matching(`[^\x{85}\x{a0}]+`, "free of characters that have the byte 85 or A0 in UTF-8, which Proxmox VE treats as whitespace in the id of a user")
+	userID      = settings.Text{Stored: userIDs, Formats: []settings.Format{userIDBytes, settings.AtMost(64)}, Validators: []validator.String{framework.UserID()}}
+)
+
+// keepRoot refuses to delete root@pam. PVE makes no exception for it, and adds it again bare.
+func keepRoot(_ context.Context, c *objects.Change) {
+	if c.State.Text("user_id") == "root@pam" {
+		c.Diags.AddError("Cannot delete user root@pam: it would lose its second factors and API tokens",
+			"Proxmox VE would add root again, enabled and protected by its password alone. Nothing was deleted.\n\n"+
+				"To stop managing it, use a removed block with lifecycle { destroy = false }, or: terraform state rm <address>")
+	}
+}
+
+// checkUserDeletion keeps the provider's own user, and names the ACL entries that go with another.
+func checkUserDeletion(ctx context.Context, c *objects.Change) {
+	id := c.State.Text("user_id")
+	if me, _ := c.Client.Caller(); c.Diags.HasError() {
+		return
+	} else if id == me {
+		addLockout(c, "It signs in as "+id+" itself.")
 		return
 	}
-	goes := was != c.Plan.Text("user_id")
-	me, _ := c.Client.Caller()
-	switch {
-	case was == me && (goes || cannotSignIn(c.Plan)):
-		addLockout(c, "It signs in as "+was+" itself.")
-	case was == me:
-		keepWay(ctx, c, "/access/groups", "User.Modify", func(me *caller) { me.join(c.Plan.List("groups")) })
-	case goes:
-		warnOfRights(ctx, c, "user "+was, func(line proxmox.Object) bool {
-			return line["principal"] == was || strings.HasPrefix(line["principal"], was+"!")
-		})
+	own := userIDs.Encode(id)
+	ofTokens := own + "!"
+	warnOfRights(ctx, c, "user "+id, func(line proxmox.Object) bool {
+		principal := line["principal"]
+		return principal == own || strings.HasPrefix(principal, ofTokens)
+	})
+}
+
+// checkUser refuses what PVE would, and keeps the provider from shutting itself out.
+func checkUser(ctx context.Context, c *objects.Change) {
+	id := c.Plan.Text("user_id")
+	if strings.ContainsAny(id, ",;") && !isEmptySet(c.Plan.Values["groups"]) {
+		c.Diags.AddAttributeError(path.Root("groups"), "A user with a comma or a semicolon in its id cannot be in a group",
+			"Proxmox VE separates the members of a group by these characters, and would add other users. Remove groups, or choose another user_id.")
 	}
+	isLocal := id == "" || strings.HasSuffix(id, "@pve") || strings.HasSuffix(id, "@pam")
+	if !c.State.Exists() && !isLocal && !settings.IsNull(c.Config.Values["password_wo"]) {
+		c.Diags.AddAttributeError(path.Root("password_wo"), "Only users of the realms pve and pam have a password in Proxmox VE",
+			"The realm of "+id+" checks passwords itself. Remove password_wo.")
+	}
+	if !c.State.Exists() || c.Deletes {
+		return
+	}
+	if me, _ := c.Client.Caller(); id == me && cannotSignIn(c.Plan) {
+		addLockout(c, "It signs in as "+id+" itself.")
+	} else if id == me {
+		keepWay(ctx, c, "/access/groups", "User.Modify", func(me *caller) { me.join(c.Plan.List("groups")) })
+	}
+	checkPassword(c)
+}
+
+// checkPassword refuses another password where PVE takes none from the provider.
+func checkPassword(c *objects.Change) {
+	was := c.State.Text("user_id")
 	before, after := c.State.Values["password_wo_version"], c.Plan.Values["password_wo_version"]
-	if goes || c.Client.IsRoot() || !settings.IsKnown(after) || settings.IsSame(before, after) {
+	if c.Client.IsRoot() || !settings.IsKnown(after) || settings.IsSame(before, after) {
 		return // Who says no version any more asks for no other password.
 	}
 	const why = "Proxmox VE takes another password of a user from root@pam alone, signed in by its own password, and from no API token. "
 	if settings.IsNull(before) {
-		c.Diags.AddAttributeWarning(path.Root("password_wo"), "The password of "+was+" stays as it is", why+"Here it is taken for the one that the user has already.")
+		c.Diags.AddAttributeWarning(path.Root("password_wo"), "The password of a user stays as it is", why+"The configured one is treated as the one that "+was+" has already.")
 		return
 	}
 	c.Diags.AddAttributeError(path.Root("password_wo_version"), "The password of "+was+" cannot be changed by this provider", why+

@@ -23,12 +23,12 @@ var userToken = objects.Kind{
 	Doc: "An API token of a user. Proxmox VE tells its secret once: it is kept in the state, or in a file instead. " +
 		"An imported token has none here, until another `rotate_when` makes it anew.",
 	List: usersPath, Query: withTokens, Parts: tokensOf,
-	Item: tokenPath, Made: tokenPath, In: userPath, Blank: true,
-	Check: checkToken, Told: keepSecret,
+	Item: tokenPath, Made: tokenPath, In: userPath, ByItem: true, Blank: true,
+	Check: checkToken, Told: keepSecret, Deletion: objects.Deletion{Warn: checkTokenDeletion},
 	Settings: settings.Group{Arrange: arrangeSecret, Settings: []settings.Setting{
 		{
 			Name: "user_id", Key: "userid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
-			Form: settings.Text{Validators: []validator.String{framework.UserID()}}, Doc: "Whose token it is, such as `ann@pve`.",
+			Form: userID, Doc: "Whose token it is, such as `ann@pve`.",
 		},
 		{
 			Name: "name", Key: "tokenid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
@@ -39,7 +39,7 @@ var userToken = objects.Kind{
 			Doc: "Whether the token has only the rights that `proxmox_acl` gives to it, and its user has, too. Without it the token has all of its user's. Default: `true`.",
 		},
 		{Name: "expires_at", Key: "expire", Place: settings.Whole{}, Absent: never, Form: moment, Doc: "When the token ends, such as `2027-01-31T00:00:00Z`. Default: never."},
-		{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: settings.Text{}, Doc: "What the token is for."},
+		{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: userText, Doc: "What the token is for."},
 		{
 			Name: "rotate_when", Source: settings.Local, Fixed: true, Form: settings.Text{},
 			Doc: "Any text: another one makes the token anew, with another secret. Its rights go with the old one, and come back with each `proxmox_acl` whose `principal` is this `token_id`.",
@@ -48,7 +48,7 @@ var userToken = objects.Kind{
 			Name: "secret_file", Source: settings.Local, Fixed: true, Form: settings.Text{},
 			Doc: "A file on the machine where Terraform runs, into which the secret is written, for its owner alone to read (mode 0600). The state has none then.",
 		},
-		{Name: "token_id", Key: "full-tokenid", Place: settings.Whole{}, Source: settings.Reported, Kept: true, Form: settings.Text{}, Doc: "The token's full id, such as `ann@pve!ci`."},
+		{Name: "token_id", Key: "full-tokenid", Place: settings.Whole{}, Source: settings.Reported, Kept: true, Form: settings.Text{Stored: userIDs}, Doc: "The token's full id, such as `ann@pve!ci`."},
 		{Name: "secret", Key: "value", Place: settings.Whole{}, Source: settings.Reported, Kept: true, Form: settings.Text{Sensitive: true}, Doc: "The secret; null where it is in `secret_file`, or after an import."},
 	}},
 }
@@ -78,7 +78,7 @@ func arrangeSecret(config, planned, held map[string]attr.Value) {
 	}
 }
 
-// checkToken keeps the provider from ending its own token, and tells what goes with one.
+// checkToken refuses what would fail in the apply, and keeps the provider from ending its own token.
 func checkToken(ctx context.Context, c *objects.Change) {
 	file := c.Plan.Text("secret_file")
 	if _, err := os.Stat(filepath.Dir(file)); file != "" && err != nil {
@@ -86,28 +86,34 @@ func checkToken(ctx context.Context, c *objects.Change) {
 	} else if file != "" && file != c.State.Text("secret_file") && !holdsSecret(file) {
 		c.Diags.AddAttributeError(path.Root("secret_file"), "There is another file already", file+" holds no secret of a token, and is not written over. Choose another name, or remove it.")
 	}
-	if !c.State.Exists() {
+	if !c.State.Exists() || c.Deletes {
 		return
 	}
-	if c.Plan.Exists() && settings.IsKnown(c.State.Values["comment"]) && settings.IsNull(c.Plan.Values["comment"]) {
+	if comment := c.Plan.Values["comment"]; userText.Print(c.State.Values["comment"]) != "" && !comment.IsUnknown() && userText.Print(comment) == "" {
 		if version, err := c.Client.Cluster.Version(ctx); err == nil && !version.AtLeast(9, 1) {
 			c.Diags.AddAttributeError(path.Root("comment"), "The comment of a token cannot be emptied", fmt.Sprintf("Proxmox VE can from 9.1 on, and this is %s. Give it another one.", version))
 		}
 	}
-	token := c.State.Text("user_id") + "!" + c.State.Text("name")
-	goes := !c.Plan.Exists()
-	for _, name := range []string{"user_id", "name", "rotate_when", "secret_file"} {
-		goes = goes || !settings.IsSame(c.State.Values[name], c.Plan.Values[name])
-	}
 	_, me := c.Client.Caller()
-	switch {
-	case token == me && (goes || cannotSignIn(c.Plan)):
+	switch token := tokenID(c.State); {
+	case token == me && cannotSignIn(c.Plan):
 		addLockout(c, "It signs in with this very token.")
 	case token == me && !settings.IsFalse(c.Plan.Values["privilege_separation"]):
 		keepWay(ctx, c, "/access/groups", "User.Modify", func(me *caller) { me.separated = true })
-	case goes:
-		warnOfRights(ctx, c, "token "+token, func(line proxmox.Object) bool { return line["principal"] == token })
 	}
+}
+
+func tokenID(token settings.Document) string { return token.Text("user_id") + "!" + token.Text("name") }
+
+// checkTokenDeletion keeps the provider's own token, and names the ACL entries that go with another.
+func checkTokenDeletion(ctx context.Context, c *objects.Change) {
+	token := tokenID(c.State)
+	if _, me := c.Client.Caller(); token == me {
+		addLockout(c, "It signs in with this very token.")
+		return
+	}
+	own := userIDs.Encode(token)
+	warnOfRights(ctx, c, "token "+token, func(line proxmox.Object) bool { return line["principal"] == own })
 }
 
 // tokenSecret is what a file holds that a secret was written to.

@@ -1,0 +1,98 @@
+package pvelab
+
+import (
+	"encoding/base64"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// The limits of PVE's notification library.
+const (
+	mostEntityName, mostEntityComment = 32, 128
+	leastRecipient, mostRecipient     = 2, 64
+)
+
+var (
+	webhookURL = regexp.MustCompile(`^https?://([A-Za-z0-9.-]+|\[[0-9A-Fa-f:.]+\])(:\d+)?(/[^\x00-\x1F\x7F]*)?$`)
+	fieldMatch = regexp.MustCompile(`^(exact|regex):[A-Za-z0-9_][A-Za-z0-9._-]*=.*$`)
+	dailyHours = regexp.MustCompile(`^[A-Za-z,. ]*\d+(:\d+)? *- *\d+(:\d+)? *$`)
+	severities = words("info notice warning error unknown")
+)
+
+// checkNotificationTexts refuses what cannot be written to notifications.cfg.
+func checkNotificationTexts(id string, conf params) error {
+	if len(id) > mostEntityName {
+		return fail("syntax error in section identifier: value may only be %d characters long", mostEntityName)
+	}
+	for _, name := range conf.names() {
+		for _, text := range conf.texts(name) {
+			length := utf8.RuneCountInString(text)
+			switch {
+			case strings.ContainsFunc(text, unicode.IsControl):
+				return fail("detected unexpected control character in section '%s' key '%s'", id, name)
+			case name == "comment" && length > mostEntityComment,
+				strings.HasPrefix(name, "mailto") && (length < leastRecipient || length > mostRecipient),
+				name == "url" && !webhookURL.MatchString(text):
+				return fail("verify section '%s' failed - parameter '%s' is invalid", id, name)
+			}
+		}
+	}
+	return nil
+}
+
+// checkPairs refuses headers and secrets of a webhook whose values are not base64. PVE looks
+// in an update only, and never at the body, which fails when a notification is sent.
+func checkPairs(given params) error {
+	for _, name := range words("header secret") {
+		for _, pair := range given.list(name) {
+			parts := parsePairs(pair)
+			value, has := parts["value"]
+			if !has && name == "header" {
+				return httpError(http.StatusBadRequest, "header '"+parts["name"]+"' has empty value")
+			}
+			if decoded, err := base64.StdEncoding.DecodeString(value); err != nil || !utf8.Valid(decoded) {
+				return httpError(http.StatusBadRequest, name+" '"+parts["name"]+"' does not have valid base64 encoded data")
+			}
+		}
+	}
+	return nil
+}
+
+// settleDirectives refuses a matcher's directives, or writes them as PVE does: without the
+// spaces around commas.
+func settleDirectives(conf params) error {
+	var refusal error
+	for name, value := range conf.rewritten(func(name, text string) string {
+		prefix, list, _ := strings.Cut(text, "=")
+		switch {
+		case name == "match-severity":
+			all := trimmedItems(text)
+			if slices.ContainsFunc(all, func(severity string) bool { return !slices.Contains(severities, severity) }) {
+				refusal = fail("invalid severity %s", text)
+			}
+			return strings.Join(all, ",")
+		case name == "match-field" && !fieldMatch.MatchString(text):
+			refusal = fail("invalid match-field statement: %s", text)
+		case name == "match-field" && strings.HasPrefix(text, "exact:"):
+			return prefix + "=" + strings.Join(trimmedItems(list), ",")
+		case name == "match-calendar" && !dailyHours.MatchString(text):
+			refusal = fail("could not parse schedule: %s", text)
+		}
+		return text
+	}) {
+		conf[name] = value
+	}
+	return refusal
+}
+
+func trimmedItems(list string) []string {
+	items := strings.Split(list, ",")
+	for i := range items {
+		items[i] = strings.TrimSpace(items[i])
+	}
+	return items
+}
