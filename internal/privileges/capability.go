@@ -80,7 +80,7 @@ func (n Need) Object() string {
 // proxmox_connection and the explanation of refusals read it.
 func Capabilities() []Capability { return all }
 
-var all = slices.Concat(capabilities, objects)
+var all = slices.Concat(capabilities, volumes, objects)
 
 // CapabilityNames lists the names.
 func CapabilityNames() []string {

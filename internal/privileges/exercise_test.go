@@ -53,6 +53,8 @@ var exercises = map[string]func(context.Context, *subject) error{
 	"container.privileged":     exerciseContainer(true),
 	"container.migrate":        exerciseContainerMigrate,
 	"container.clone":          exerciseContainerClone,
+	"volume":                   exerciseVolume,
+	"volume.attach":            exerciseSettings(map[string]string{"scsi1": benchDisk}),
 	"vm.restore":               exerciseRestore,
 	"container.restore":        exerciseRestore,
 	"snapshot":                 exerciseSnapshot,

@@ -14,12 +14,17 @@ import (
 // nothing else is marked, and a guest that carries the marker already is left
 // alone. This and [Client.Claim] are the only changes of a guest without a marker.
 func (c *Client) Mark(ctx context.Context, guest Guest) error {
+	return c.MarkNoting(ctx, guest, func(description string) string { return description })
+}
+
+// MarkNoting is [Client.Mark] that changes the rest of the description in the same write.
+func (c *Client) MarkNoting(ctx context.Context, guest Guest, note func(description string) string) error {
 	return c.Retry(ctx, func() (again bool, _ error) {
 		own, err := c.Gate.unmarked(ctx, guest)
 		if err != nil || own == nil {
 			return false, err
 		}
-		description, err := codec.JoinDescription(codec.SplitDescription(own.Config().Description()), codec.Marker{UID: guest.UID, VMID: guest.VMID})
+		description, err := codec.JoinDescription(note(codec.SplitDescription(own.Config().Description())), codec.Marker{UID: guest.UID, VMID: guest.VMID})
 		if err != nil {
 			return false, err
 		}

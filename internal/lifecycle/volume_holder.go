@@ -1,0 +1,220 @@
+package lifecycle
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// PVE deletes a volume with the guest whose VMID is in its name. A volume that is to outlive
+// the VMs that use it therefore belongs to a holder: a marked, protected VM that never starts.
+// The holder's notes have a line for each such volume:
+//
+//	terraform-proxmox-volume=<slot>/<name>[/new|/<vmid>]
+//
+// "new" marks a volume that no VM was given yet; a VMID is the VM that was given it last.
+const (
+	volumeKey = "terraform-proxmox-volume="
+	volumeNew = "new"
+)
+
+// HeldVolume is a volume of a holder.
+type HeldVolume struct {
+	Holder proxmox.Guest
+	Slot   string
+	Disk   codec.Disk
+	// Name is "" where the holder's notes have no line for the slot.
+	Name string
+	// Secured is set where the holder is as [SecureVolume] leaves it.
+	Secured bool
+
+	// user is the last field of the volume's line.
+	user string
+}
+
+// ID is the volume's id.
+func (v HeldVolume) ID() string { return v.Disk.Volume }
+
+func (v HeldVolume) line() string {
+	return strings.TrimSuffix(volumeKey+v.Slot+"/"+v.Name+"/"+v.user, "/")
+}
+
+// HoldsVolumes reports whether a guest is a holder of volumes, and so no VM of its own.
+func HoldsVolumes(config *proxmox.GuestConfig) bool {
+	_, marked := config.Marker()
+	return marked && config.Kind == proxmox.KindVM && len(volumeLines(config.Description())) > 0
+}
+
+// volumeLines are the names and users in a holder's notes, by slot.
+func volumeLines(description string) map[string]HeldVolume {
+	noted := map[string]HeldVolume{}
+	for line := range codec.DescriptionLines(description) {
+		if rest, ok := strings.CutPrefix(line, volumeKey); ok {
+			slot, rest, _ := strings.Cut(rest, "/")
+			name, user, _ := strings.Cut(rest, "/")
+			noted[slot] = HeldVolume{Name: name, user: user}
+		}
+	}
+	return noted
+}
+
+// OwnDisks are the disks whose volumes a VM owns, by slot, whether its notes name them or not.
+func OwnDisks(config *proxmox.GuestConfig) []HeldVolume {
+	marker, marked := config.Marker()
+	holder := proxmox.Guest{
+		Kind: proxmox.KindVM, VMID: config.VMID, Node: config.Node, UID: marker.UID, SMBIOSUUID: config.SMBIOSUUID(), CTime: config.CTime(),
+	}
+	safe := marked && !marker.Creating && protected(config) && config.Get("onboot") != "1"
+	noted, disks := volumeLines(config.Description()), config.Disks()
+	var volumes []HeldVolume
+	for _, slot := range slices.Sorted(maps.Keys(disks)) {
+		v := noted[slot]
+		v.Holder, v.Slot, v.Disk = holder, slot, disks[slot]
+		backup, _ := v.Disk.Get("backup")
+		v.Secured = safe && v.Name != "" && backup == "0"
+		if v.Disk.Storage() != "" && !codec.IsForeign(v.ID(), config.VMID) {
+			volumes = append(volumes, v)
+		}
+	}
+	return volumes
+}
+
+// FindVolume finds a holder's volume by its id, or else by its name: a move to another storage
+// gives it another id. name may be "".
+func FindVolume(config *proxmox.GuestConfig, volid, name string) (HeldVolume, bool) {
+	volumes := OwnDisks(config)
+	i := slices.IndexFunc(volumes, func(v HeldVolume) bool { return v.ID() == volid })
+	if i < 0 && name != "" {
+		i = slices.IndexFunc(volumes, func(v HeldVolume) bool { return v.Name == name })
+	}
+	if i < 0 {
+		return HeldVolume{}, false
+	}
+	return volumes[i], true
+}
+
+// LookUpVolume finds a volume and its holder by the volume's id. It fails unless that is a
+// managed holder.
+func LookUpVolume(ctx context.Context, c *proxmox.Client, volid string) (HeldVolume, error) {
+	owner := proxmox.Guest{Kind: proxmox.KindVM, VMID: codec.VolumeOwner(volid)}
+	if owner.VMID == 0 {
+		return HeldVolume{}, fmt.Errorf("%s is not the id of a VM's volume", volid)
+	}
+	if err := c.Gate.CheckRange(owner); err != nil {
+		return HeldVolume{}, fmt.Errorf("%s belongs to an unmanaged guest: %w", volid, err)
+	}
+	s, err := c.Gate.Look(ctx, owner)
+	switch {
+	case err != nil:
+		return HeldVolume{}, err
+	case s.Config() == nil:
+		return HeldVolume{}, fmt.Errorf("find the holder of %s: %w", volid, c.Gate.Refusal(owner, s))
+	}
+	v, found := FindVolume(s.Config(), volid, "")
+	if !found || v.Name == "" || !HoldsVolumes(s.Config()) {
+		return HeldVolume{}, fmt.Errorf("%s is no proxmox_volume: VM %d does not hold it as one. Import it as a proxmox_volume first", volid, owner.VMID)
+	}
+	return v, nil
+}
+
+// withLine is a holder's notes, without their marker, with another line for a slot; "" removes it.
+func withLine(description, slot, line string) string {
+	var lines []string
+	for each := range strings.Lines(codec.SplitDescription(description)) {
+		if each = strings.TrimRight(each, "\r\n"); !strings.HasPrefix(strings.TrimSpace(each), volumeKey+slot+"/") {
+			lines = append(lines, each)
+		}
+	}
+	return strings.TrimSpace(strings.Join(append(lines, line), "\n"))
+}
+
+// noteUpdate is the change that gives a holder another line for a slot, and a finished marker
+// with this uid.
+func noteUpdate(config *proxmox.GuestConfig, uid, slot, line string) (proxmox.ConfigUpdate, error) {
+	update := proxmox.ConfigUpdate{Set: map[string]string{}}
+	description, err := codec.JoinDescription(withLine(config.Description(), slot, line), codec.Marker{UID: uid, VMID: config.VMID})
+	if description != strings.TrimSpace(config.Description()) {
+		update.Set["description"] = description
+	}
+	return update, err
+}
+
+// changeVolume changes a holder as build says, which is given the volume as the gate read it.
+func changeVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, build func(*proxmox.GuestConfig, HeldVolume) (proxmox.ConfigUpdate, error)) error {
+	_, err := Configure(ctx, c, v.Holder, nil, func(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
+		now, found := FindVolume(config, v.ID(), "")
+		if !found {
+			return proxmox.ConfigUpdate{}, fmt.Errorf("%s does not hold %s any more", v.Holder, v.ID())
+		}
+		return build(config, now)
+	})
+	return err
+}
+
+// withProperty is a disk's line with a property set.
+func withProperty(line, name, value string) string {
+	kept := slices.DeleteFunc(strings.Split(line, ","), func(each string) bool { return strings.HasPrefix(each, name+"=") })
+	return strings.Join(append(kept, name+"="+value), ",")
+}
+
+// SecureVolume names a volume in its holder's notes, protects the holder, keeps it from starting
+// with its node, and leaves the volume out of the holder's backups: the VM that uses it backs it
+// up.
+func SecureVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, name string) error {
+	return changeVolume(ctx, c, v, func(config *proxmox.GuestConfig, now HeldVolume) (proxmox.ConfigUpdate, error) {
+		if now.Secured && now.Name == name {
+			return proxmox.ConfigUpdate{}, nil
+		}
+		renames := config.Name() == volumeHolderName(now.Name) && now.Name != name
+		now.Name = name
+		update, err := noteUpdate(config, v.Holder.UID, now.Slot, now.line())
+		update.Set["protection"] = "1"
+		if renames {
+			update.Set["name"] = volumeHolderName(name)
+		}
+		if backup, _ := now.Disk.Get("backup"); backup != "0" {
+			update.Set[now.Slot] = withProperty(config.Get(now.Slot), "backup", "0")
+		}
+		if config.Get("onboot") == "1" {
+			update.Delete = []string{"onboot"}
+		}
+		return update, err
+	})
+}
+
+// AdoptVolume marks an unmanaged VM as the holder of one of its volumes, in one write. v.Holder
+// has the uid to give it. It returns the uid that the holder has: that of another volume's
+// adoption, if one came first.
+func AdoptVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) (uid string, _ error) {
+	s, err := c.Gate.Look(ctx, v.Holder)
+	if err != nil {
+		return "", err
+	}
+	if config := s.Config(); config != nil && HoldsVolumes(config) && config.SMBIOSUUID() == v.Holder.SMBIOSUUID {
+		marker, _ := config.Marker()
+		return marker.UID, nil
+	}
+	return v.Holder.UID, c.MarkNoting(ctx, v.Holder, func(description string) string { return withLine(description, v.Slot, v.line()) })
+}
+
+// NoteVolumeUser records in the holder's notes that a VM has attached a volume. Of two VMs that
+// do so at once, the second gets a [*VolumeInUseError], before it starts.
+func NoteVolumeUser(ctx context.Context, c *proxmox.Client, volid string, vmid int) error {
+	v, err := LookUpVolume(ctx, c, volid)
+	if err != nil {
+		return err
+	}
+	return changeVolume(ctx, c, v, func(config *proxmox.GuestConfig, now HeldVolume) (proxmox.ConfigUpdate, error) {
+		if err := checkNotedUser(ctx, c, now, vmid); err != nil {
+			return proxmox.ConfigUpdate{}, err
+		}
+		now.user = strconv.Itoa(vmid)
+		return noteUpdate(config, v.Holder.UID, now.Slot, now.line())
+	})
+}

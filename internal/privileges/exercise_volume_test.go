@@ -1,0 +1,20 @@
+package privileges_test
+
+import (
+	"context"
+	"strconv"
+
+	"terraform-provider-proxmox/internal/lifecycle"
+)
+
+// exerciseVolume is the life of a proxmox_volume.
+func exerciseVolume(ctx context.Context, s *subject) error {
+	v, _, err := lifecycle.CreateVolume(ctx, s.Client, lifecycle.VolumeSpec{Name: "data-" + strconv.Itoa(s.vmid), Node: "pve1", Storage: "shared-nfs", Size: 1 << 30})
+	if err != nil {
+		return err
+	}
+	if err := lifecycle.GrowVolume(ctx, s.Client, v, 2<<30); err != nil {
+		return err
+	}
+	return lifecycle.DeleteVolume(ctx, s.Client, v)
+}

@@ -1,0 +1,17 @@
+package privileges
+
+// volumes are the capabilities of volumes that outlive their VMs.
+var volumes = []Capability{
+	{
+		Name: "volume", Doc: "Create, grow and delete volumes that outlive their VMs: `proxmox_volume`",
+		Needs: []Need{needAllocate, needAudit, needOptions, needAddDisk, needNewDisk},
+	},
+	{
+		Name: "volume.attach", Doc: "Attach a volume that another guest owns, such as a `proxmox_volume`",
+		Needs: []Need{
+			{Path: sourcePath, Privilege: "VM.Config.Disk", Why: "use a volume of the guest that owns it"},
+			{Path: imagesPath, Privilege: "Datastore.Audit", Why: "use another guest's volume on the storage"},
+			needAddDisk, needAudit,
+		},
+	},
+}
