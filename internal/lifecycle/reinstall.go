@@ -36,7 +36,8 @@ import (
 // ReinstallSpec asks to rebuild a container.
 type ReinstallSpec struct {
 	Guest proxmox.Guest
-	// Keep are the mount points whose volumes stay ("mp0").
+	// Keep are the mount points whose volumes stay ("mp0"). A volume of another guest is
+	// not moved: the new container mounts it again.
 	Keep []string
 	// New is the container to make. Its id, uid and node are the guest's, and its
 	// settings do not name the mount points that are kept.
@@ -80,6 +81,11 @@ type reinstallation struct {
 	wasRunning bool
 	// holdsAccess is set once the holder has a whole copy of the firewall and the ACL.
 	holdsAccess bool
+	// noted and replicas are the configuration and the replication jobs in the holder's notes.
+	noted    map[string]string
+	replicas []replica
+	// foreign are the kept mount points whose volumes another guest owns, as PVE writes them.
+	foreign map[string]string
 }
 
 func (r *reinstallation) run(ctx context.Context) error {
@@ -89,6 +95,7 @@ func (r *reinstallation) run(ctx context.Context) error {
 	if err := r.findHolder(ctx); err != nil {
 		return err
 	}
+	r.setForeignAside()
 	err := r.goOn(ctx)
 	// A killed run may have left PVE destroying the container, which is there, and
 	// ours, until the moment when it is not.
@@ -152,11 +159,14 @@ func (r *reinstallation) replace(ctx context.Context, config *proxmox.GuestConfi
 	if err := r.prepareHolder(ctx, marker); err != nil {
 		return err
 	}
-	if _, err := stop(ctx, r.c, r.guest, nil, r.spec.Power); err != nil {
-		return fmt.Errorf("stop it: %w", err)
+	if err := r.stopReplicas(ctx); err != nil {
+		return err
 	}
 	if err := r.dropPending(ctx, config); err != nil {
 		return err
+	}
+	if _, err := stop(ctx, r.c, r.guest, nil, r.spec.Power); err != nil {
+		return fmt.Errorf("stop it: %w", err)
 	}
 	for _, slot := range r.spec.Keep {
 		if err := r.move(ctx, r.guest, r.holder, slot); err != nil {
@@ -177,9 +187,8 @@ func (r *reinstallation) replace(ctx context.Context, config *proxmox.GuestConfi
 	return r.build(ctx)
 }
 
-// dropPending reverts changes of what is kept that wait for the container's next
-// start, which never comes. PVE hands the volume over without them, and they would go
-// on naming it; the container that is made anew gets its settings anyway.
+// dropPending reverts pending changes of what is kept. The stop would apply them, and a pending
+// removal would detach the volume; the new container gets its settings anyway.
 func (r *reinstallation) dropPending(ctx context.Context, config *proxmox.GuestConfig) error {
 	waiting := func(config *proxmox.GuestConfig) []string {
 		return slices.DeleteFunc(config.PendingKeys(), func(key string) bool { return !slices.Contains(r.spec.Keep, key) })
@@ -288,9 +297,44 @@ func (r *reinstallation) moveBack(ctx context.Context) error {
 				return err
 			}
 		}
+		if err := r.mountForeign(ctx); err != nil {
+			return err
+		}
+		if err := r.restoreReplicas(ctx); err != nil {
+			return err
+		}
 		if err := r.destroyHolder(ctx); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// setForeignAside takes the volumes of other guests out of those that move.
+func (r *reinstallation) setForeignAside() {
+	r.foreign = map[string]string{}
+	r.spec.Keep = slices.DeleteFunc(slices.Clone(r.spec.Keep), func(slot string) bool {
+		line := cmp.Or(r.spec.Had[slot], r.noted[slot])
+		if !codec.IsForeign(codec.VolumeIn(line), r.guest.VMID) {
+			return false
+		}
+		r.foreign[slot] = line
+		return true
+	})
+}
+
+// mountForeign mounts the kept volumes of other guests in the new container.
+func (r *reinstallation) mountForeign(ctx context.Context) error {
+	if len(r.foreign) == 0 {
+		return nil
+	}
+	_, err := Configure(ctx, r.c, r.guest, nil, func(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
+		missing := maps.Clone(r.foreign)
+		maps.DeleteFunc(missing, func(slot, _ string) bool { return config.Get(slot) != "" })
+		return proxmox.ConfigUpdate{Set: missing}, nil
+	})
+	if err != nil {
+		return fmt.Errorf("mount the volumes of other guests again: %w", err)
 	}
 	return nil
 }

@@ -2,9 +2,9 @@ package lifecycle
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 
 	"terraform-provider-proxmox/internal/proxmox"
@@ -199,13 +199,25 @@ func (w *accessWriter) writeACL(ctx context.Context) {
 	for _, entry := range without(w.want.acl, w.has.acl) {
 		w.change(ctx, "ACL entry "+entry.String(), func(own *proxmox.Owned) error {
 			err := w.c.Access.AddGuestACL(ctx, own, entry)
-			if !apierrors.IsPermission(err) && !apierrors.HasStatus(err, http.StatusBadRequest) {
+			if !apierrors.IsPermission(err) && !w.mayBeDenied(ctx, err) {
 				return err
 			}
 			w.warnings = append(w.warnings, fmt.Sprintf("the ACL entry %s was not kept, since the token may not grant it; add it again: %v", entry, err))
 			return nil
 		})
 	}
+}
+
+// mayBeDenied reports whether PVE rejected an ACL entry of a token without Permissions.Modify. It
+// reports that as an internal error, not as a missing permission.
+func (w *accessWriter) mayBeDenied(ctx context.Context, err error) bool {
+	var rejected *apierrors.Error
+	if !errors.As(err, &rejected) || apierrors.MayPass(err) || apierrors.IsUnavailable(err) {
+		return false
+	}
+	path := proxmox.GuestACLPath(w.guest.VMID)
+	held, err := w.c.Access.Permissions(ctx, path)
+	return err == nil && !held.Has(path, "Permissions.Modify")
 }
 
 // without returns the items of a list that another one lacks, in their order.

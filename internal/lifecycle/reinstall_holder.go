@@ -27,14 +27,15 @@ const (
 // hadKey begins the line that says what the other container had, encoded as a query.
 const hadKey = "terraform-proxmox-had="
 
-// hadLine is that line. Notes that leave no room for it are left out.
-func hadLine(had map[string]string) string {
+// hadLine is that line. Notes that leave no room for it are left out; used is the length
+// of the holder's other lines.
+func hadLine(had map[string]string, used int) string {
 	values := url.Values{}
 	for key, value := range had {
 		values.Set(key, value)
 	}
-	const room = codec.MaxDescription - 512
-	if len(values.Encode()) > room {
+	const markerRoom = 256
+	if len(values.Encode()) > codec.MaxDescription-markerRoom-used {
 		values.Del("description")
 	}
 	return hadKey + values.Encode()
@@ -92,6 +93,8 @@ type Holder struct {
 	Had map[string]string
 	// HasAccess is set where it has a whole copy of the other one's firewall and ACL.
 	HasAccess bool
+
+	replicas []replica
 }
 
 // UnclearHolderError is a container with the name of one that holds the volumes of
@@ -142,7 +145,10 @@ func Holders(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]Hol
 		}
 		if marker, marked := config.Marker(); keeps && marked {
 			held := proxmox.Guest{Kind: proxmox.KindContainer, VMID: r.VMID, Node: config.Node, UID: marker.UID, MACs: config.MACs()}
-			found = append(found, Holder{Guest: held, Slots: leftIn(config), WasRunning: running, Had: hadIn(config.Description()), HasAccess: !marker.Creating})
+			found = append(found, Holder{
+				Guest: held, Slots: leftIn(config), WasRunning: running, HasAccess: !marker.Creating,
+				Had: hadIn(config.Description()), replicas: replicasIn(config.Description()),
+			})
 		}
 	}
 	return found, doubt
@@ -199,7 +205,7 @@ func (r *reinstallation) findHolder(ctx context.Context) error {
 	for _, holder := range holders {
 		r.wasRunning = r.wasRunning || holder.WasRunning
 		if r.holder.VMID == 0 && (len(holder.Slots) > 0 || len(holders) == 1) {
-			r.holder, r.holdsAccess = holder.Guest, holder.HasAccess
+			r.holder, r.holdsAccess, r.noted, r.replicas = holder.Guest, holder.HasAccess, holder.Had, holder.replicas
 			continue
 		}
 		if len(holder.Slots) > 0 {
@@ -225,7 +231,13 @@ func (r *reinstallation) prepareHolder(ctx context.Context, marker codec.Marker)
 	if err != nil {
 		return err
 	}
-	if r.holder.VMID == 0 && (len(r.spec.Keep) > 0 || r.spec.Hold || !access.isEmpty()) {
+	if r.holder.VMID == 0 {
+		if err := r.findReplicas(ctx); err != nil {
+			return err
+		}
+		if len(r.spec.Keep)+len(r.foreign)+len(r.replicas) == 0 && !r.spec.Hold && access.isEmpty() {
+			return nil
+		}
 		if err := r.makeHolder(ctx); err != nil {
 			return err
 		}
@@ -264,8 +276,12 @@ func (r *reinstallation) makeHolder(ctx context.Context) error {
 	spec := r.spec.New
 	spec.VMID, spec.UID, spec.Node, spec.Source = 0, codec.NewUID(), r.guest.Node, ""
 	spec.Name, spec.Password, spec.SSHKeys = holderName(r.guest), "", nil
-	spec.Description = fmt.Sprintf("It holds %s of container %d while that is reinstalled. Do not destroy it.\n\n%s\n%s",
-		strings.Join(append(slices.Clone(r.spec.Keep), "the firewall and the ACL"), ", "), r.guest.VMID, keepsLine(r.guest, r.wasRunning), hadLine(r.spec.Had))
+	spec.Description = fmt.Sprintf("It holds %s of container %d while that is reinstalled. Do not destroy it.\n\n%s\n",
+		strings.Join(append(slices.Clone(r.spec.Keep), "the firewall and the ACL"), ", "), r.guest.VMID, keepsLine(r.guest, r.wasRunning))
+	for _, job := range r.replicas {
+		spec.Description += job.line() + "\n"
+	}
+	spec.Description += hadLine(r.spec.Had, len(spec.Description))
 	spec.Settings = map[string]string{}
 	maps.Copy(spec.Settings, map[string]string{"rootfs": r.spec.New.Settings["rootfs"], "memory": "16", "swap": "0"})
 	created, err := CreateContainer(ctx, r.c, spec)

@@ -81,7 +81,11 @@ func tryMove(ctx context.Context, c *proxmox.Client, from, to proxmox.Guest, slo
 	case there != "":
 		return &misplacedError{fmt.Sprintf("%s is in %s, and %s has another volume in its place", slot, from, to)}
 	}
-	upid, err := c.Containers.Move(ctx, source, slot, target, slot)
+	volume, err := c.Gate.OwnVolume(ctx, source, slot)
+	if err != nil {
+		return err
+	}
+	upid, err := c.Containers.Reassign(ctx, volume, target, slot)
 	if err == nil {
 		_, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{})
 	}

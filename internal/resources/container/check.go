@@ -3,7 +3,6 @@ package container
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -64,23 +63,6 @@ func (d *containerDraft) checkMount(at path.Path, slot string, mount map[string]
 	}
 	if settings.IsTrue(mount["quota"]) && isUnprivileged(d.Plan) {
 		d.Diags.AddAttributeError(at.AtName("quota"), "An unprivileged container has no quotas", "PVE would not start it. Leave quota out.")
-	}
-}
-
-// checkSizes refuses to make a volume smaller than it is.
-func (d *containerDraft) checkSizes() {
-	if len(d.Replaces) > 0 {
-		return
-	}
-	for slot, want := range ofVolumes(d.Config, "size_gib") {
-		real := codec.ParseMount(d.Device(slot))
-		rebuilt := d.Rebuilds && !slices.Contains(keptSlots(d.Plan), slot)
-		if !settings.IsKnown(want) || real.Size == nil || rebuilt || settings.BytesOf(want) >= *real.Size {
-			continue
-		}
-		d.Diags.AddAttributeError(volumeAt(slot).AtName("size_gib"), slot+" is larger than configured",
-			fmt.Sprintf("The volume is %s, configured is %s. PVE cannot shrink a volume: configure at least size_gib = %v, what it has now.",
-				real.Size, settings.BytesOf(want), settings.InGiB(*real.Size)))
 	}
 }
 

@@ -3,6 +3,7 @@ package container
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"terraform-provider-proxmox/internal/framework"
@@ -82,10 +83,11 @@ func (d *containerDraft) Device(slot string) string {
 }
 
 // lacks reports whether a configured volume is a new one. Of a source that is not known yet
-// nobody can tell.
+// nobody can tell, and an interrupted reinstall has the kept ones in its holder.
 func (d *containerDraft) lacks(slot string) bool {
 	unseen := d.Creates() && inherits(d.Config) && d.source == nil
-	return !unseen && d.Device(slot) == ""
+	held := d.Unfinished() && slices.Contains(keptSlots(d.Plan), slot) && d.Applied.Has(volumeAt(slot))
+	return !unseen && !held && d.Device(slot) == ""
 }
 
 // checkBackup checks the backup that the container is made from.
@@ -111,6 +113,21 @@ func (d *containerDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 		}
 	}
 	c.WarnLacking(lacking)
+}
+
+// usesOfRestore are what a restore needs beside reading the backup. PVE 9 asks for Sys.Modify in
+// the task, when a container that this one replaces is gone already.
+func (d *containerDraft) usesOfRestore(ctx context.Context, c *guests.Checker) []framework.Use {
+	if d.source == nil || d.source.Get("unprivileged") == "1" {
+		return nil
+	}
+	if version, err := c.Client.Cluster.Version(ctx); err != nil || !version.AtLeast(9, 0) {
+		return nil
+	}
+	return []framework.Use{{
+		Capability: "container.privileged", Action: "restore a privileged container",
+		Spare: func(need privileges.Need) bool { return need.Privilege != "Sys.Modify" },
+	}}
 }
 
 // checkClone checks where a clone is to be, and says in the plan where it is migrated.

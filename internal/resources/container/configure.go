@@ -58,6 +58,9 @@ func ofVolumes(d settings.Document, name string) map[string]attr.Value {
 // its interfaces. PVE's defaults are written only where they are configured.
 func (a *containerApply) firstSettings(had map[string]string) (map[string]string, error) {
 	w := &settings.Writer{Real: map[string]string{}, Now: map[string]string{}, Create: func(g *settings.Group, slot string, planned attr.Value) (string, error) {
+		if a.State.Exists() && slices.Contains(keptSlots(a.Plan), slot) {
+			return "", nil // The reinstall brings its volume back.
+		}
 		return a.newDevice(g, slot, settings.Fields(planned))
 	}}
 	config, planned := a.Config.Object(), a.Plan.Object()
@@ -93,6 +96,9 @@ func (a *containerApply) firstSettings(had map[string]string) (map[string]string
 // marker stays as it is.
 func (a *containerApply) compare(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
 	w, err := a.Writer(config, a.newDevice)
+	if err == nil {
+		err = a.correctSizes(config, w.Now)
+	}
 	if err != nil {
 		return proxmox.ConfigUpdate{}, err
 	}
@@ -119,7 +125,7 @@ const defaultRootGiB = 4
 func (a *containerApply) newVolume(slot string, planned map[string]attr.Value) (string, error) {
 	given := settings.Fields(settings.Entries(a.Config.Values["mount_points"])[slot])["volume"]
 	if settings.IsKnown(given) {
-		return settings.Prop{Name: "volume", Bare: true}.Put("", settings.TextOf(given))
+		return settings.Prop{Name: "volume", Bare: true}.Put("", rawLine.Encode(settings.TextOf(given)))
 	}
 	storage := cmp.Or(settings.TextOf(planned["storage"]), a.Defaults.Storage)
 	if storage == "" {

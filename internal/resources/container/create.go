@@ -61,6 +61,14 @@ func (a *containerApply) containerSpec(ctx context.Context, had map[string]strin
 	if err != nil {
 		return lifecycle.ContainerSpec{}, err
 	}
+	// PVE would unpack the template into another guest's volume: the next write mounts those, and
+	// with that protects the container.
+	for slot, volume := range ofVolumes(a.Config, "volume") {
+		if codec.IsForeign(settings.TextOf(volume), a.Plan.Integer("vmid")) {
+			delete(values, slot)
+			delete(values, "protection")
+		}
+	}
 	name, description := values["hostname"], values["description"]
 	delete(values, "hostname")
 	delete(values, "description")

@@ -11,7 +11,6 @@ import (
 
 	"terraform-provider-proxmox/internal/framework/guests"
 	"terraform-provider-proxmox/internal/framework/settings"
-	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
@@ -32,6 +31,22 @@ func isElsewhere(volume codec.Mount, storage attr.Value) bool {
 // leaves reports whether the update moves a volume to another storage.
 func (d *containerDraft) leaves(slot string) bool {
 	return isElsewhere(codec.ParseMount(d.Device(slot)), ofVolumes(d.Config, "storage")[slot])
+}
+
+// moves are the slots whose volumes the update moves, with the attribute that asks for it.
+func (d *containerDraft) moves() map[string]path.Path {
+	moves := map[string]path.Path{}
+	for slot := range ofVolumes(d.Config, "storage") {
+		if d.leaves(slot) && d.keepsVolume(slot) {
+			moves[slot] = volumeAt(slot).AtName("storage")
+		}
+	}
+	return moves
+}
+
+// keepsVolume reports whether a slot has the same volume after the update.
+func (d *containerDraft) keepsVolume(slot string) bool {
+	return !d.Rebuilds || d.effects()[slot] == volumeKept
 }
 
 // stopsToMove reports whether the update stops a container that runs and starts it again,
@@ -56,10 +71,10 @@ func (d *containerDraft) planStop() {
 		"PVE moves no volume of a container that runs. It is shut down for that, and started again.")
 }
 
-// checkMoves refuses to move volumes of a container that is to go on running, and those
-// that are named by their id.
+// checkMoves refuses to move volumes of other guests, those that are named by their id, and
+// those of a container that is to go on running.
 func (d *containerDraft) checkMoves() {
-	if d.Creates() || d.Rebuilds || len(d.Replaces) > 0 {
+	if d.Creates() || len(d.Replaces) > 0 {
 		return
 	}
 	volumes := ofVolumes(d.Config, "volume")
@@ -67,7 +82,8 @@ func (d *containerDraft) checkMoves() {
 		real, given := codec.ParseMount(d.Device(slot)), volumes[slot]
 		here := volumeAt(slot)
 		switch {
-		case settings.IsKnown(given) && real.Volume != "" && settings.TextOf(given) != real.Volume:
+		case isElsewhere(real, storage) && d.keepsVolume(slot) && d.RejectForeign(here.AtName("storage"), slot, "move"), d.Rebuilds:
+		case settings.IsKnown(given) && real.Volume != "" && settings.TextOf(given) != rawLine.Decode(real.Volume):
 			d.Diags.AddAttributeError(here.AtName("volume"), slot+" has another volume",
 				fmt.Sprintf("It is %s. Configure that one or leave volume out. To mount the other one, give it a slot of its own.", real.Volume))
 		case !isElsewhere(real, storage):
@@ -89,9 +105,29 @@ func (a *containerApply) moveVolumes(ctx context.Context, config *proxmox.GuestC
 		if !isElsewhere(codec.ParseMount(config.Get(slot)), storages[slot]) {
 			continue
 		}
-		if _, err := lifecycle.Move(ctx, a.Client, a.Guest, a.Spend(), slot, settings.TextOf(storages[slot]), "", a.Progress(ctx)); err != nil {
-			return fmt.Errorf("move %s: %w", slot, err)
+		if err := a.Move(ctx, slot, settings.TextOf(storages[slot]), ""); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// checkReplicatedBinds refuses a bind mount or a device in a replicated container unless it has
+// replicate = false: PVE would fail the whole job.
+func (d *containerDraft) checkReplicatedBinds(ctx context.Context, c *guests.Checker) {
+	if !d.Creates() && !d.Differs("mount_points", "replication") {
+		return
+	}
+	for slot, mount := range d.Elements("mount_points") {
+		flag, _ := settings.Prop{Name: "replicate"}.Get(d.Device(slot))
+		leftOut := mount["replicate"] != nil && mount["replicate"].IsUnknown() || settings.IsFalse(mount["replicate"]) || settings.IsNull(mount["replicate"]) && flag == "0"
+		if !isHostPath(settings.TextOf(mount["volume"])) || leftOut {
+			continue
+		}
+		targets, _ := c.ReplicationTargets(ctx) // PVE refuses what cannot be checked here.
+		if len(settings.Entries(d.Config.Values["replication"])) > 0 || len(targets) > len(settings.Entries(d.State.Values["replication"])) {
+			d.Diags.AddAttributeError(volumeAt(slot).AtName("replicate"), "Cannot replicate "+slot+": it is a bind mount or a device",
+				"Proxmox VE would fail the container's whole replication job. Set replicate = false for it.")
+		}
+	}
 }

@@ -85,5 +85,8 @@ var nulList = settings.ListSpelling{
 		slices.Sort(items)
 		return items, nil
 	},
-	Join: func(items []string) string { return strings.Join(items, "\x00") },
+	Join:   func(items []string) string { return strings.Join(items, "\x00") },
+	Stored: rawLine,
+	// PVE trims the lines that hold them.
+	Fold: strings.TrimSpace,
 }

@@ -4,9 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
-	"slices"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -83,7 +80,10 @@ func (d *containerDraft) check(ctx context.Context, c *guests.Checker) {
 	stands := d.checkStanding(ctx, c)
 	c.CheckValues(ctx)
 	if stands {
-		c.CheckPlaced(ctx, d.uses())
+		if c.CheckPlaced(ctx, d.uses(ctx, c)) {
+			d.checkUnlimited(ctx, c)
+		}
+		d.checkReplicatedBinds(ctx, c)
 	}
 }
 
@@ -108,6 +108,7 @@ func (d *containerDraft) checkStanding(ctx context.Context, c *guests.Checker) b
 		return false
 	}
 	c.CheckMembership(ctx)
+	c.RejectSnapshotted(ctx, d.moves())
 	if d.Rebuilds {
 		// It happens where the container is; if that is to move, it does so afterwards.
 		c.Node = d.State.Text("node")
@@ -146,7 +147,9 @@ func (d *containerDraft) planTemplate() {
 	case d.Creates():
 		d.Plan.Values["template"] = config
 		return
-	case settings.IsNull(config), d.Undecided(config):
+	case settings.IsNull(config):
+	case d.Undecided(config):
+		d.planUnknownTemplate()
 	default:
 		d.Plan.Values["template"] = config
 	}
@@ -159,12 +162,26 @@ func (d *containerDraft) planTemplate() {
 	case !d.Unfinished() && (changed || triggered(d.Plan, d.State)):
 		d.Rebuilds = true
 		d.planReinstall("is")
-	case !d.Unfinished() && d.mayTrigger():
+	case !d.Unfinished() && (d.mayTrigger() || d.Plan.Values["template"].IsUnknown()):
 		d.Rebuilds = true
 		d.planReinstall("may be")
 		d.Plan.SetUnknown("reinstallation")
 	case !d.Unfinished():
 		d.noteTrigger()
+	}
+}
+
+// planUnknownTemplate plans a template that is known after apply. A reinstall is an update, which
+// can be decided then; a replacement cannot.
+func (d *containerDraft) planUnknownTemplate() {
+	switch {
+	case !d.knowsSource():
+	case !settings.IsNull(d.Config.Values["reinstall"]):
+		d.Plan.SetUnknown("template")
+	case !guests.IsRestored(d.State):
+		d.Diags.AddAttributeWarning(settings.At("template"), "The container's template is not known until apply",
+			"The plan keeps the container. If the template turns out to differ, the next plan replaces it, and this apply may fail. "+
+				"Apply what the template depends on first, or configure reinstall.")
 	}
 }
 
@@ -237,78 +254,19 @@ func (d *containerDraft) storages() map[string]path.Path {
 	return wanted
 }
 
-// uses are what a container takes besides that is a clone, or privileged.
-func (d *containerDraft) uses() []framework.Use {
+// uses are what the token needs beside creating a container.
+func (d *containerDraft) uses(ctx context.Context, c *guests.Checker) []framework.Use {
+	var uses []framework.Use
 	switch {
 	case d.Creates() && guests.IsRestored(d.Config):
-		return nil // They were checked with the backup.
+		return d.usesOfRestore(ctx, c)
 	case d.Creates() && isClone(d.Config):
 		return d.usesOfClone()
+	case d.Rebuilds:
+		uses = d.usesOfReinstall(ctx, c)
 	}
 	if !d.Creates() && !d.Rebuilds || d.Plan.Values["unprivileged"].IsUnknown() || isUnprivileged(d.Plan) {
-		return nil
+		return uses
 	}
-	return []framework.Use{{Capability: "container.privileged", Action: "make a privileged container"}}
-}
-
-// checkMove refuses a move to another node that cannot be, and says in the plan what
-// moves.
-func (d *containerDraft) checkMove(ctx context.Context, c *guests.Checker) bool {
-	if !c.CanMigrate(ctx) {
-		return false
-	}
-	how, refusal, err := d.askMove(ctx, c)
-	return c.CheckMove(ctx, how, refusal, err)
-}
-
-// askMove looks at the storages of the node that the container is to move to:
-// only PVE 9 could be asked, and it does not tell of them.
-func (d *containerDraft) askMove(ctx context.Context, c *guests.Checker) (how, refusal string, err error) {
-	target := d.Plan.Text("node")
-	storages, err := c.Client.View.Storages(ctx, target)
-	if err != nil {
-		return "", "", err
-	}
-	mounts := maps.Collect(d.volumes())
-	if refusal := binds(mounts); refusal != "" {
-		return "", refusal, nil
-	}
-	copied, refusal := copies(mounts, storages)
-	if refusal != "" {
-		return "", refusal, nil
-	}
-	how = "It is stopped."
-	if d.State.Text("status") == guests.PowerRunning {
-		how = "PVE moves no container while it runs: it is shut down, moved, and started there."
-	}
-	if len(copied) > 0 {
-		how += fmt.Sprintf(" Its volumes on storages that are not shared are copied: %s.", strings.Join(copied, ", "))
-	}
-	return how, "", nil
-}
-
-// binds names a folder or device of its node that a container has mounted, "" for none.
-func binds(mounts map[string]codec.Mount) string {
-	for _, slot := range slices.Sorted(maps.Keys(mounts)) {
-		if mount := mounts[slot]; !mount.IsVolume() {
-			return fmt.Sprintf("%s is %s of its node", slot, mount.Volume)
-		}
-	}
-	return ""
-}
-
-// copies are the volumes that are copied when a container goes to a node with these
-// storages, or what speaks against that.
-func copies(mounts map[string]codec.Mount, storages []proxmox.NodeStorage) (copied []string, refusal string) {
-	for _, slot := range slices.Sorted(maps.Keys(mounts)) {
-		mount := mounts[slot]
-		i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == mount.Storage() })
-		if i < 0 || !bool(storages[i].Enabled) || !bool(storages[i].Active) || !storages[i].Allows(kind.Content) {
-			return nil, fmt.Sprintf("that node has no storage %s for container volumes", mount.Storage())
-		}
-		if !bool(storages[i].Shared) {
-			copied = append(copied, mount.Volume)
-		}
-	}
-	return copied, ""
+	return append(uses, framework.Use{Capability: "container.privileged", Action: "make a privileged container"})
 }

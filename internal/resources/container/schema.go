@@ -76,7 +76,7 @@ func reportedAttributes() map[string]schema.Attribute {
 			"Loopback, link-local and multicast addresses are left out."),
 		"status":         computed.String("`running` or `stopped`, as the node says."),
 		"devices":        computed.StringMap("All volumes and network interfaces by slot, as PVE writes them, configured here or not; detached volumes are `unused0` and so on."),
-		"reinstallation": computed.StringMap("What the last reinstallation did to each volume, by slot: `kept`, `rebuilt` or `destroyed`. A plan that reinstalls shows it beforehand."),
+		"reinstallation": computed.StringMap("What the last reinstallation did to each volume, by slot: `kept`, `rebuilt`, `destroyed`, or `detached` for what the container does not own. A plan that reinstalls shows it beforehand."),
 	}
 }
 

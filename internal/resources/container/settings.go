@@ -3,7 +3,10 @@ package container
 //go:generate go test . -run ^TestGuide$ -update
 
 import (
+	"regexp"
+
 	"github.com/hashicorp/terraform-plugin-framework-validators/listvalidator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -12,6 +15,9 @@ import (
 	"terraform-provider-proxmox/internal/framework/guests"
 	"terraform-provider-proxmox/internal/framework/settings"
 )
+
+// variable is what PVE accepts in a container's environment.
+var variable = regexp.MustCompile(`^\w+=[^\x00-\x08\x0a-\x1f\x7f]*$`)
 
 // table are all settings of a container.
 var table = &settings.Group{
@@ -29,11 +35,13 @@ var table = &settings.Group{
 		},
 		guests.HookScript("A script of the content `snippets` that the node runs when the container starts and stops. PVE takes it from root@pam alone, signed in with its password."),
 		{
-			Name: "entrypoint", Key: "entrypoint", Place: settings.Whole{}, Form: settings.Text{}, Since: "9.1",
+			Name: "entrypoint", Key: "entrypoint", Place: settings.Whole{}, Form: settings.Text{Stored: rawLine}, Since: "9.1",
 			Doc: "The command that is the container's first process, from PVE 9.1 on. PVE's default is `/sbin/init`.",
 		},
 		{
-			Name: "environment", Key: "env", Place: settings.Whole{}, Form: settings.TextSet{Spelling: nulList}, Since: "9.1",
+			Name: "environment", Key: "env", Place: settings.Whole{}, Since: "9.1",
+			Form: settings.TextSet{Spelling: nulList, Validators: []validator.Set{setvalidator.ValueStringsAre(stringvalidator.RegexMatches(variable,
+				"must be NAME=value, with a name of letters, digits and underscores, and a value without line breaks or control characters"))}},
 			Doc: "Variables of that process, each as `NAME=value`, from PVE 9.1 on. They are no place for secrets: PVE keeps them in the configuration.",
 		},
 		{
@@ -155,7 +163,8 @@ var stopGroup = guests.StopGroup("container", "the container")
 var reinstallGroup = &settings.Group{
 	Name: "reinstall", Presence: true,
 	Doc: "What a changed `template` means. With it the container is rebuilt under its id: a new root volume is unpacked from the template, the mount points in " +
-		"`keep` come back with their data, all other volumes are destroyed and made anew. Without it, a changed template makes another container.",
+		"`keep` come back with their data, and its other volumes are destroyed and created again. Firewall, ACL entries, HA, replication and backup jobs stay. " +
+		"Without it, a changed template **destroys and recreates** the container.",
 	Settings: []settings.Setting{
 		{
 			Name: "keep", Source: settings.Local, Absent: types.SetNull(types.StringType), Form: settings.TextSet{Spelling: settings.BlankList},

@@ -19,6 +19,9 @@ import (
 
 const rootSlot = "rootfs"
 
+// rawLine is how PVE stores paths, commands and variables in a container's configuration.
+const rawLine = settings.OneLine | settings.Bytes
+
 // otherVolumes are the slots of volumes beside the root volume, detached ones among them.
 var otherVolumes = proxmox.Slots{"mp", "unused"}
 
@@ -44,14 +47,14 @@ var mountGroup = &settings.Group{
 	Settings: append([]settings.Setting{
 		{
 			Name: "path", Source: settings.Required, Place: settings.Prop{Name: "mp"},
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^/\S`), "is an absolute path")}},
+			Form: settings.Text{Stored: rawLine, Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^/\S`), "is an absolute path")}},
 			Doc:  "Where it is mounted inside the container.",
 		},
 		{
 			Name: "volume", Source: settings.Structural, Place: settings.Prop{Name: "volume", Bare: true}, Live: settings.AtOnce,
-			Form: settings.Text{}, Root: isHostPath,
+			Form: settings.Text{Stored: rawLine}, Root: isHostPath,
 			Doc: "PVE's id of an existing volume, or an absolute path of the node: a folder (bind mount) or a device, which PVE takes from root@pam alone, " +
-				"signed in with its password. Leave it out to make a new volume.",
+				"signed in with its password. Leave it out to create a new volume. A volume of another guest is never resized, moved or deleted.",
 		},
 		{
 			Name: "backup", Place: settings.Prop{Name: "backup"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
@@ -84,8 +87,9 @@ var volumeSettings = []settings.Setting{
 	},
 	{
 		Name: "size_gib", Source: settings.Structural, Place: settings.Prop{Name: "size"}, Live: settings.AtOnce,
-		Form: settings.Gib{Validators: []validator.Float64{float64validator.AtLeast(1.0 / 1024), settings.WholeMiB{}}},
-		Doc:  "The size in GiB, whole MiB. A volume only grows: a smaller size is refused in the plan.",
+		Form: settings.Gib{Validators: []validator.Float64{float64validator.AtLeast(0), settings.WholeMiB{}}},
+		Doc: "The size in GiB, whole MiB. A volume only grows: a smaller size is refused in the plan. " +
+			"`0` is a subvolume without a size limit, on a ZFS, Btrfs or directory storage.",
 	},
 	{
 		Name: "acl", Place: settings.Prop{Name: "acl"}, Form: settings.Boolean{},
@@ -118,7 +122,7 @@ var deviceGroup = &settings.Group{
 	Doc: "Devices of the node, by slot (`dev0` …). PVE takes them from root@pam alone, signed in with its password.",
 	Settings: []settings.Setting{
 		{
-			Name: "path", Source: settings.Required, Place: settings.Prop{Name: "path", Bare: true}, Form: settings.Text{}, Root: settings.Always,
+			Name: "path", Source: settings.Required, Place: settings.Prop{Name: "path", Bare: true}, Form: settings.Text{Stored: rawLine}, Root: settings.Always,
 			Doc: "The device on the node, such as `/dev/dri/renderD128`.",
 		},
 		{

@@ -121,7 +121,7 @@ func TestUnknownVolumes(t *testing.T) {
 		"rootfs": "l:vm-1-disk-0,size=8G", "mp0": "l:vm-1-disk-1,mp=/a", "mp1": "l:vm-1-disk-2,mp=/b", "mp2": "/srv,mp=/srv",
 		"unused0": "l:vm-1-disk-3", "net0": "name=eth0",
 	}
-	err := kind.CheckUnknown(settings.Document{}, values, []string{"mp0", "unused0"})
+	err := kind.CheckUnknown(settings.Document{Values: map[string]attr.Value{"vmid": types.Int64Value(1)}}, values, []string{"mp0", "unused0"})
 	var unknown *guests.UnknownDisksError
 	if !errors.As(err, &unknown) {
 		t.Fatalf("got %v", err)

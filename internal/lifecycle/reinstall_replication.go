@@ -1,0 +1,97 @@
+package lifecycle
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// PVE destroys no container that has a replication job. The holder's notes have a line for
+// each job, from which it is created again under the same id.
+
+// replicaKey begins such a line; the job's number, target and settings follow as a query.
+const replicaKey = "terraform-proxmox-replica="
+
+// replica is a replication job of a container that is being reinstalled.
+type replica struct {
+	number   int
+	target   string
+	settings map[string]string
+}
+
+func (j replica) line() string {
+	values := url.Values{"number": {strconv.Itoa(j.number)}, "target": {j.target}}
+	for key, value := range j.settings {
+		values.Set(key, value)
+	}
+	return replicaKey + values.Encode()
+}
+
+// replicasIn reads the jobs in a holder's notes.
+func replicasIn(description string) []replica {
+	var jobs []replica
+	for line := range codec.DescriptionLines(description) {
+		text, isJob := strings.CutPrefix(line, replicaKey)
+		values, err := url.ParseQuery(text)
+		if !isJob || err != nil {
+			continue
+		}
+		job := replica{target: values.Get("target"), settings: map[string]string{}}
+		job.number, _ = strconv.Atoi(values.Get("number"))
+		for _, key := range []string{"schedule", "rate", "comment", "disable"} {
+			if values.Has(key) {
+				job.settings[key] = values.Get(key)
+			}
+		}
+		jobs = append(jobs, job)
+	}
+	return jobs
+}
+
+// findReplicas lists the container's jobs for the notes of a new holder.
+func (r *reinstallation) findReplicas(ctx context.Context) error {
+	jobs, err := r.c.Replication.Jobs(ctx)
+	if err != nil {
+		return fmt.Errorf("list the replication jobs: %w", err)
+	}
+	r.replicas = nil
+	for _, job := range jobs {
+		if int(job.Guest) == r.guest.VMID && job.Removing == "" {
+			r.replicas = append(r.replicas, replica{job.Number(), job.Target, job.Settings()})
+		}
+	}
+	return nil
+}
+
+// stopReplicas removes the jobs that the holder has noted, and their copies.
+func (r *reinstallation) stopReplicas(ctx context.Context) error {
+	targets := make([]string, len(r.replicas))
+	for i, job := range r.replicas {
+		targets[i] = job.target
+	}
+	return StopReplicating(ctx, r.c, r.guest, targets, targets)
+}
+
+// restoreReplicas creates those jobs again.
+func (r *reinstallation) restoreReplicas(ctx context.Context) error {
+	for _, job := range r.replicas {
+		err := changeJobs(ctx, r.c, &r.guest, func(own *proxmox.Owned, all []proxmox.ReplicationJob) error {
+			if slices.ContainsFunc(all, func(has proxmox.ReplicationJob) bool {
+				return int(has.Guest) == r.guest.VMID && has.Target == job.target
+			}) {
+				return nil
+			}
+			return r.c.Replication.Create(ctx, own, job.number, job.target, proxmox.ConfigUpdate{Set: job.settings})
+		})
+		if err != nil {
+			return fmt.Errorf("create the replication job to %s again: %w", job.target, err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,133 @@
+package container
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/framework/guests"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// checkMove refuses a move to another node that cannot be, and says in the plan what
+// moves.
+func (d *containerDraft) checkMove(ctx context.Context, c *guests.Checker) bool {
+	if !c.CanMigrate(ctx) {
+		return false
+	}
+	how, refusal, err := d.askMove(ctx, c)
+	return c.CheckMove(ctx, how, refusal, err)
+}
+
+// askMove looks at the storages of the node that the container is to move to:
+// only PVE 9 could be asked, and it does not tell of them.
+func (d *containerDraft) askMove(ctx context.Context, c *guests.Checker) (how, refusal string, err error) {
+	target := d.Plan.Text("node")
+	storages, err := c.Client.View.Storages(ctx, target)
+	if err != nil {
+		return "", "", err
+	}
+	mounts := maps.Collect(d.volumes())
+	maps.DeleteFunc(mounts, func(_ string, mount codec.Mount) bool { return isSharedBind(mount) })
+	if refusal := binds(mounts); refusal != "" {
+		return "", refusal + ", and not marked as shared", nil
+	}
+	copied, refusal := copies(mounts, storages)
+	if refusal == "" {
+		refusal, err = d.stuckVolume(ctx, c, mounts, storages)
+	}
+	if refusal != "" || err != nil {
+		return "", refusal, err
+	}
+	how = "It is stopped."
+	if d.State.Text("status") == guests.PowerRunning {
+		how = "PVE moves no container while it runs: it is shut down, moved, and started there."
+	}
+	if len(copied) > 0 {
+		how += fmt.Sprintf(" Its volumes on storages that are not shared are copied: %s.", strings.Join(copied, ", "))
+	}
+	return how, "", nil
+}
+
+// isSharedBind reports whether a bind mount or a device is marked as present on all nodes.
+func isSharedBind(mount codec.Mount) bool {
+	flag, _ := mount.Get("shared")
+	shared, _ := codec.ParseBool(flag)
+	return shared && !mount.IsVolume()
+}
+
+// migratable are the types of local storages from which PVE migrates a container's volume, and
+// whether its snapshots go along.
+var migratable = map[string]bool{"dir": false, "lvm": false, "lvmthin": false, proxmox.ZFS: true, "btrfs": true}
+
+// stuckVolume says why a volume on a local storage cannot migrate, "" if all can. PVE finds
+// that out only after it has shut the container down.
+func (d *containerDraft) stuckVolume(ctx context.Context, c *guests.Checker, mounts map[string]codec.Mount, storages []proxmox.NodeStorage) (string, error) {
+	vmid := d.State.Integer("vmid")
+	snapshots, err := c.Client.Containers.SnapshotsByVolume(ctx, d.State.Text("node"), vmid)
+	if err != nil {
+		return "", err
+	}
+	volids := slices.Collect(maps.Keys(snapshots))
+	effects := d.effects()
+	for slot, mount := range mounts {
+		if !d.Rebuilds || effects[slot] == volumeKept { // A reinstall comes first.
+			volids = append(volids, mount.Volume)
+		}
+	}
+	slices.Sort(volids)
+	for _, volid := range volids {
+		name := codec.Mount{Volume: volid}.Storage()
+		i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == name })
+		if i < 0 {
+			return fmt.Sprintf("that node has no storage %s, which a snapshot uses", name), nil
+		}
+		withSnapshots, migrates := migratable[storages[i].Type]
+		held := slices.DeleteFunc(slices.Clone(snapshots[volid]), func(name string) bool { return name == backupSnapshot })
+		switch {
+		case bool(storages[i].Shared):
+		case codec.IsForeign(volid, vmid):
+			return fmt.Sprintf("%s belongs to VMID %d and is on a local storage; detach it first", volid, codec.VolumeOwner(volid)), nil
+		case !migrates:
+			return fmt.Sprintf("Proxmox VE migrates no volume of a local storage of type %s; move %s to another storage first", storages[i].Type, volid), nil
+		case linkedVolume.MatchString(volid):
+			return volid + " is a linked clone on a local storage; move it to another storage first", nil
+		case len(held) > 0 && !withSnapshots:
+			return fmt.Sprintf("Proxmox VE migrates no snapshots on a storage of type %s; delete %s first", storages[i].Type, strings.Join(held, ", ")), nil
+		}
+	}
+	return "", nil
+}
+
+// linkedVolume matches a volume id that names a template's volume before its own.
+var linkedVolume = regexp.MustCompile(`[:/]base(vol)?-\d+-[^/]+/`)
+
+// binds names a folder or device of its node that a container has mounted, "" for none.
+func binds(mounts map[string]codec.Mount) string {
+	for _, slot := range slices.Sorted(maps.Keys(mounts)) {
+		if mount := mounts[slot]; !mount.IsVolume() {
+			return fmt.Sprintf("%s is %s of its node", slot, mount.Volume)
+		}
+	}
+	return ""
+}
+
+// copies are the volumes that are copied when a container goes to a node with these
+// storages, or what speaks against that.
+func copies(mounts map[string]codec.Mount, storages []proxmox.NodeStorage) (copied []string, refusal string) {
+	for _, slot := range slices.Sorted(maps.Keys(mounts)) {
+		mount := mounts[slot]
+		i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == mount.Storage() })
+		if i < 0 || !bool(storages[i].Enabled) || !bool(storages[i].Active) || !storages[i].Allows(kind.Content) {
+			return nil, fmt.Sprintf("that node has no storage %s for container volumes", mount.Storage())
+		}
+		if !bool(storages[i].Shared) {
+			copied = append(copied, mount.Volume)
+		}
+	}
+	return copied, ""
+}

@@ -1,0 +1,284 @@
+package container
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/guests"
+	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// What a reinstallation does to a volume.
+const (
+	volumeKept      = "kept"
+	volumeRebuilt   = "rebuilt"
+	volumeDestroyed = "destroyed"
+	volumeDetached  = "detached"
+)
+
+// planReinstall shows in the plan what becomes of each volume of a container that is,
+// or may be, reinstalled.
+func (d *containerDraft) planReinstall(verb string) {
+	effects := d.effects()
+	values := make(map[string]attr.Value, len(effects))
+	var lines []string
+	for _, slot := range slices.Sorted(maps.Keys(effects)) {
+		values[slot] = types.StringValue(effects[slot])
+		line := fmt.Sprintf("  %s: %s", slot, effects[slot])
+		if mount := codec.ParseMount(d.Device(slot)); d.survives(mount) && effects[slot] != volumeKept {
+			line += fmt.Sprintf(" (%s does not belong to the container, and keeps its data)", mount.Volume)
+		}
+		lines = append(lines, line)
+	}
+	d.Plan.Values["reinstallation"] = types.MapValueMust(types.StringType, values)
+	d.forgetVolumes(func(string) bool { return true })
+	d.Diags.AddAttributeWarning(settings.At("template"), fmt.Sprintf("Container %d %s reinstalled", d.State.Integer("vmid"), verb),
+		"It is stopped, destroyed and created again under its id. Its firewall, ACL entries and kept volumes wait in a second container meanwhile. Its volumes:\n\n"+
+			strings.Join(lines, "\n"))
+}
+
+// volumes are the volumes, bind mounts and devices that the container has mounted
+// or detached, in order of their slots.
+func (d *containerDraft) volumes() iter.Seq2[string, codec.Mount] {
+	devices := settings.Entries(d.State.Values["devices"])
+	return func(yield func(string, codec.Mount) bool) {
+		for _, slot := range slices.Sorted(maps.Keys(devices)) {
+			if (slot == rootSlot || otherVolumes.Has(slot)) && !yield(slot, codec.ParseMount(d.Device(slot))) {
+				return
+			}
+		}
+	}
+}
+
+// effects tells for each volume, by slot, what a reinstallation does to it.
+func (d *containerDraft) effects() map[string]string {
+	effects := map[string]string{rootSlot: volumeRebuilt}
+	kept := keptSlots(d.Plan)
+	wanted := settings.Entries(d.Config.Values["mount_points"])
+	for slot, mount := range d.volumes() {
+		configured, stays := wanted[slot]
+		byID := !settings.IsNull(settings.Fields(configured)["volume"])
+		switch {
+		case slot == rootSlot:
+		case slices.Contains(kept, slot), byID && d.survives(mount):
+			effects[slot] = volumeKept
+		case stays:
+			effects[slot] = volumeRebuilt
+		case d.survives(mount):
+			effects[slot] = volumeDetached
+		default:
+			effects[slot] = volumeDestroyed
+		}
+	}
+	return effects
+}
+
+// survives reports whether data outlive the container: another guest's volume, a bind mount
+// or a device.
+func (d *containerDraft) survives(mount codec.Mount) bool {
+	return !mount.IsVolume() || codec.IsForeign(mount.Volume, d.State.Integer("vmid"))
+}
+
+// forgetVolumes makes the ids of some volumes known after apply: a volume that comes
+// back, or that moves, has another name.
+func (d *containerDraft) forgetVolumes(renamed func(slot string) bool) {
+	if root := settings.Fields(d.Plan.Values["root_volume"]); root != nil && renamed(rootSlot) {
+		root["volume"] = types.StringUnknown()
+		d.Plan.Values["root_volume"] = rootGroup.Object(root)
+	}
+	mounts := map[string]attr.Value{}
+	configured := settings.Entries(d.Config.Values["mount_points"])
+	for slot, mount := range settings.Entries(d.Plan.Values["mount_points"]) {
+		attributes := settings.Fields(mount)
+		if attributes == nil {
+			mounts[slot] = mount
+			continue
+		}
+		if renamed(slot) && settings.IsNull(settings.Fields(configured[slot])["volume"]) {
+			attributes["volume"] = types.StringUnknown()
+		}
+		mounts[slot] = mountGroup.Object(attributes)
+	}
+	if len(mounts) > 0 {
+		d.Plan.Values["mount_points"] = mountGroup.Mapping(mounts)
+	}
+}
+
+// checkReinstall refuses, before anything is touched, what could not be brought
+// back.
+func (d *containerDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
+	here := settings.At("reinstall")
+	vmid := d.State.Integer("vmid")
+	d.checkKept()
+	d.checkByID()
+	config, err := c.Client.Containers.Pending(ctx, c.Node, vmid)
+	if err != nil {
+		framework.AddAttributeError(d.Diags, here, "read the container that is to be reinstalled", err)
+		return
+	}
+	if config.Get("protection") == "1" {
+		d.Diags.AddAttributeError(settings.At("protection"), "A protected container is not reinstalled", "Set protection to false first, in an apply of its own.")
+	}
+	if lost := unwritable(c, config); len(lost) > 0 {
+		d.Diags.AddAttributeError(here, "What the container has could not be written again",
+			"PVE takes these from root@pam alone, signed in with its password, so that a container made anew would lack them: "+strings.Join(lost, ", ")+". "+
+				"Take them out in Proxmox VE first, or sign in so.")
+	}
+	if err := kind.CheckUnknown(d.Plan, guests.Everything(config), d.listed()); err != nil {
+		d.Diags.AddAttributeError(here, "The container has volumes that nobody listed", "A reinstallation would destroy them: "+err.Error()+
+			". Or add them to mount_points and to reinstall.keep.")
+	}
+	d.checkSnapshots(ctx, c, config)
+	d.checkRawLines(ctx, c)
+	d.checkUnmanagedHA(ctx, c)
+	d.checkACL(ctx, c)
+}
+
+// backupSnapshot is the snapshot that a backup creates, and deletes at its end.
+const backupSnapshot = "vzdump"
+
+// checkSnapshots refuses a container with snapshots. The apply waits for a running backup.
+func (d *containerDraft) checkSnapshots(ctx context.Context, c *guests.Checker, config *proxmox.GuestConfig) {
+	here := settings.At("reinstall")
+	snapshots, err := c.Client.Containers.Snapshots(ctx, config.Node, config.VMID)
+	framework.AddAttributeError(d.Diags, here, "list the container's snapshots", err)
+	names := slices.DeleteFunc(proxmox.SnapshotNames(snapshots), func(name string) bool { return name == backupSnapshot && config.Lock() != "" })
+	if len(names) > 0 {
+		d.Diags.AddAttributeError(here, "A container with snapshots is not reinstalled",
+			"Its volumes cannot be moved, and the snapshots would be lost: "+strings.Join(names, ", ")+". Delete them first.")
+	}
+}
+
+// checkRawLines refuses a container with raw lxc.* lines, except those of an OCI image.
+func (d *containerDraft) checkRawLines(ctx context.Context, c *guests.Checker) {
+	here, vmid := settings.At("reinstall"), d.State.Integer("vmid")
+	keys, err := c.Client.Containers.RawKeys(ctx, c.Node, vmid)
+	framework.AddAttributeError(d.Diags, here, "read the container's raw lxc.* lines", err)
+	switch lost := slices.DeleteFunc(slices.Clone(keys), isFromImage); {
+	case len(lost) > 0:
+		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot reinstall container %d: its raw lxc.* lines would be lost", vmid),
+			fmt.Sprintf("It has %s. %s.", strings.Join(lost, ", "), rawRemedy(vmid)))
+	case len(keys) > 0:
+		d.Diags.AddAttributeWarning(here, "A reinstall takes the init settings from the new image",
+			fmt.Sprintf("Container %d has %s, which Proxmox VE sets from an OCI image. Changes made to these lines on the node are lost.", vmid, strings.Join(keys, ", ")))
+	}
+}
+
+// checkUnmanagedHA refuses a container under HA that ha does not configure: PVE would refuse
+// to destroy it, after it was stopped.
+func (d *containerDraft) checkUnmanagedHA(ctx context.Context, c *guests.Checker) {
+	vmid := d.State.Integer("vmid")
+	listed, _, err := c.Client.View.Guest(ctx, vmid)
+	if err != nil || listed.HAState == "" || !settings.IsNull(d.State.Values["ha"]) {
+		return
+	}
+	// The list has a resource for some seconds after an interrupted reinstall removed it.
+	if status, err := c.Client.View.HA(ctx); err == nil && status.Services[proxmox.HASID(proxmox.KindContainer, vmid)].Settings() == nil {
+		return
+	}
+	d.Diags.AddAttributeError(settings.At("ha"), fmt.Sprintf("Cannot reinstall container %d: its HA resource is not configured here", vmid),
+		"A reinstall removes the HA resource and creates it again from ha. Configure ha and apply that first, or remove the container from HA.")
+}
+
+// checkACL warns of ACL entries that the token may be unable to give the new container.
+func (d *containerDraft) checkACL(ctx context.Context, c *guests.Checker) {
+	vmid := d.State.Integer("vmid")
+	if held, err := c.Client.View.Permissions(ctx); err != nil || held.Holds(proxmox.GuestACLPath(vmid), "Permissions.Modify") {
+		return
+	}
+	entries, err := c.Client.Access.GuestACL(ctx, vmid)
+	framework.AddAttributeError(d.Diags, settings.At("reinstall"), "list the container's ACL entries", err)
+	if len(entries) == 0 {
+		return
+	}
+	names := make([]string, len(entries))
+	for i, entry := range entries {
+		names[i] = entry.String()
+	}
+	d.Diags.AddAttributeWarning(settings.At("reinstall"), "A reinstall may lose ACL entries",
+		fmt.Sprintf("Container %d has %s. The token lacks Permissions.Modify, so it can restore only roles whose privileges it holds itself. "+
+			"The apply names the entries that it could not keep.", vmid, strings.Join(names, ", ")))
+}
+
+// usesOfReinstall are what the token needs to restore what it did not configure: replication
+// jobs, and mounts of other guests' volumes.
+func (d *containerDraft) usesOfReinstall(ctx context.Context, c *guests.Checker) []framework.Use {
+	var uses []framework.Use
+	if targets, err := c.ReplicationTargets(ctx); err == nil && len(targets) > 0 {
+		uses = append(uses, framework.Use{Capability: "guest.replication", Action: "keep the container's replication jobs"})
+	}
+	effects := d.effects()
+	for slot, mount := range d.volumes() {
+		if effects[slot] == volumeKept && mount.IsVolume() && d.survives(mount) {
+			uses = append(uses, framework.UseOfVolume(ctx, c.Client, mount.Volume))
+		}
+	}
+	return uses
+}
+
+// checkByID refuses a mount point that names a volume which the reinstall destroys.
+func (d *containerDraft) checkByID() {
+	for slot, mount := range d.Elements("mount_points") {
+		volid := settings.TextOf(mount["volume"])
+		if codec.VolumeOwner(volid) == d.State.Integer("vmid") && !slices.Contains(keptSlots(d.Plan), slot) {
+			d.Diags.AddAttributeError(volumeAt(slot).AtName("volume"), "Cannot reinstall the container: "+slot+" names a volume that goes with it",
+				fmt.Sprintf("%s is destroyed with the container, and could not be mounted again. Remove volume, and add %s to reinstall.keep if its data are to stay.", volid, slot))
+		}
+	}
+}
+
+// checkKept refuses to keep what there is not, or what has a name that would change.
+func (d *containerDraft) checkKept() {
+	here := settings.At("reinstall").AtName("keep")
+	configured := settings.Entries(d.Config.Values["mount_points"])
+	for _, slot := range keptSlots(d.Plan) {
+		mount, listed := configured[slot]
+		switch {
+		case slot == rootSlot:
+			d.Diags.AddAttributeError(here, "The root volume is not kept", "A reinstallation is about a new root volume. Keep data on mount points.")
+		case !mountGroup.Has(slot):
+			d.Diags.AddAttributeError(here, slot+" is no mount point", "Give slots such as mp0.")
+		case !listed:
+			d.Diags.AddAttributeError(here, slot+" is not in mount_points", "What is kept has to be configured.")
+		case d.Device(slot) == "":
+			d.Diags.AddAttributeError(here, slot+" does not exist", "The container has no volume there to keep.")
+		case codec.IsForeign(codec.VolumeIn(d.Device(slot)), d.State.Integer("vmid")):
+		case !settings.IsNull(settings.Fields(mount)["volume"]):
+			d.Diags.AddAttributeError(here, slot+" is configured by its volume's id", "The volume gets another name when it comes back: leave volume out, "+
+				"or do not keep it. Folders and devices of the node need no keeping.")
+		}
+	}
+}
+
+// unwritable names the keys that this sign-in could not write again.
+func unwritable(c *guests.Checker, config *proxmox.GuestConfig) []string {
+	if c.Client.IsRoot() {
+		return nil
+	}
+	var lost []string
+	for key, value := range config.Current {
+		switch {
+		case key == "hookscript" || deviceGroup.Has(key):
+			lost = append(lost, key)
+		case mountGroup.Has(key) && !isVolume(value):
+			lost = append(lost, key+" (bind mount or device)")
+		case key == "features" && value != "nesting=1" && value != "nesting=0":
+			lost = append(lost, "features")
+		}
+	}
+	slices.Sort(lost)
+	return lost
+}
+
+// listed are the slots of the volumes that may go, or are kept.
+func (d *containerDraft) listed() []string { return withConfigured(d.Known, d.Config, d.Plan) }

@@ -1,0 +1,77 @@
+package container
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"terraform-provider-proxmox/internal/framework/guests"
+	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// checkSizes refuses to shrink a volume, and to resize one of another guest.
+func (d *containerDraft) checkSizes() {
+	if len(d.Replaces) > 0 {
+		return
+	}
+	for slot, want := range ofVolumes(d.Config, "size_gib") {
+		real, size, here := codec.ParseMount(d.Device(slot)), settings.BytesOf(want), volumeAt(slot).AtName("size_gib")
+		switch {
+		case !settings.IsKnown(want), !d.keepsVolume(slot), real.Size != nil && real.Size.Satisfies(size):
+		case !d.Creates() && d.RejectForeign(here, slot, "resize"), real.Size == nil:
+		case size < *real.Size:
+			d.Diags.AddAttributeError(here, slot+" is larger than configured",
+				fmt.Sprintf("The volume is %s, configured is %s. PVE can neither shrink a volume nor remove its size limit: configure at least size_gib = %v.",
+					real.Size, size, settings.InGiB(*real.Size)))
+		}
+	}
+}
+
+// blockStorages are the types of storages that hold no subvolumes.
+var blockStorages = []string{"lvm", "lvmthin", "rbd", "iscsi", "iscsidirect", "zfs"}
+
+// checkUnlimited refuses a volume without a size limit on a storage that has block volumes only.
+func (d *containerDraft) checkUnlimited(ctx context.Context, c *guests.Checker) {
+	configured := ofVolumes(d.Config, "storage")
+	for slot, want := range ofVolumes(d.Config, "size_gib") {
+		real := codec.ParseMount(d.Device(slot))
+		unlimited := real.Size != nil && *real.Size == 0
+		if settings.IsKnown(want) {
+			unlimited = settings.BytesOf(want) == 0
+		}
+		if !unlimited || configured[slot] != nil && configured[slot].IsUnknown() {
+			continue
+		}
+		name := cmp.Or(settings.TextOf(configured[slot]), real.Storage(), d.Defaults.Storage)
+		storages, _ := c.Client.View.Storages(ctx, c.Node) // The check of the storages reports an error.
+		i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == name })
+		if i >= 0 && slices.Contains(blockStorages, storages[i].Type) {
+			d.Diags.AddAttributeError(volumeAt(slot).AtName("size_gib"), fmt.Sprintf("Cannot put %s on %s without a size", slot, name),
+				fmt.Sprintf("size_gib = 0 is a subvolume without a limit, which needs a ZFS, Btrfs or directory storage; %s is %s. Set a size, or choose another storage.", name, storages[i].Type))
+		}
+	}
+}
+
+// correctSizes writes the real size into the values of configured volumes. A resize changes only
+// the value in force, so a pending one would bring back the old size at the next start. And a ZFS
+// rollback on PVE 8 restores size= but not the size.
+func (a *containerApply) correctSizes(config *proxmox.GuestConfig, values map[string]string) error {
+	for slot := range ofVolumes(a.Config, "size_gib") {
+		wanted, real := codec.ParseMount(values[slot]), codec.ParseMount(config.Get(slot))
+		if wanted.Size == nil || real.Size == nil || wanted.Volume != real.Volume {
+			continue
+		}
+		size := max(*real.Size, a.Grown[slot])
+		if size <= *wanted.Size {
+			continue
+		}
+		var err error
+		if values[slot], err = (settings.Prop{Name: "size"}).Put(values[slot], size.String()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
