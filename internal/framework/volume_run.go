@@ -16,22 +16,22 @@ import (
 // its own and in no fixed order, so of two plans that conflict the second one reports it.
 type VolumeRun struct {
 	mu sync.Mutex
-	// deleted are the volume ids that are to be deleted, kept the VMs that stay and name one.
-	deleted map[string]bool
-	kept    map[string]string
-	claims  map[string]VolumeClaim
+	// deleted are the volume ids that are to be deleted, kept those that a VM which stays names.
+	deleted, kept map[string]bool
+	claims        map[string]VolumeClaim
 	// created are the volumes that are to be created, by name; waiting the disks that want one.
-	created map[string]NewVolume
-	waiting map[string]bool
-	holders map[int]*sync.Mutex
+	created   map[string]NewVolume
+	waiting   map[string]bool
+	destroyed map[int]bool
+	holders   map[int]*sync.Mutex
 }
 
-// VolumeClaim is a disk that is configured with a volume.
+// VolumeClaim is a disk that is configured with a volume, or a volume with a name.
 type VolumeClaim struct {
-	// Disk names the VM and the slot.
-	Disk string
-	// Attached is set where the disk has the volume already.
-	Attached bool
+	// By names the disk or the volume.
+	By string
+	// Held is set where it has what it claims already.
+	Held bool
 }
 
 // NewVolume is a volume whose id is not known until it is created.
@@ -43,38 +43,51 @@ type NewVolume struct {
 func (r *VolumeRun) lock() (unlock func()) {
 	r.mu.Lock()
 	if r.deleted == nil {
-		r.deleted, r.kept, r.claims = map[string]bool{}, map[string]string{}, map[string]VolumeClaim{}
+		r.deleted, r.kept, r.claims = map[string]bool{}, map[string]bool{}, map[string]VolumeClaim{}
 		r.created, r.waiting, r.holders = map[string]NewVolume{}, map[string]bool{}, map[int]*sync.Mutex{}
+		r.destroyed = map[int]bool{}
 	}
 	return r.mu.Unlock
 }
 
-// Delete notes that a volume is to be deleted, and returns a VM that stays and names it, or "".
-func (r *VolumeRun) Delete(volid string) (vm string) {
+// Delete notes that a volume is to be deleted, and reports whether a VM that stays names it.
+func (r *VolumeRun) Delete(volid string) (kept bool) {
 	defer r.lock()()
 	r.deleted[volid] = true
 	return r.kept[volid]
 }
 
 // Keep notes that a VM which names a volume stays, and reports whether the volume is to be deleted.
-func (r *VolumeRun) Keep(volid, vm string) (deleted bool) {
+func (r *VolumeRun) Keep(volid string) (deleted bool) {
 	defer r.lock()()
-	r.kept[volid] = vm
+	r.kept[volid] = true
 	return r.deleted[volid]
 }
 
-// Claim notes that a disk is to have a volume. It returns another disk that is to have it too,
-// unless both have it already; "" for none.
-func (r *VolumeRun) Claim(volid string, claim VolumeClaim) (other string) {
+// Destroy notes that a VM is to be destroyed.
+func (r *VolumeRun) Destroy(vmid int) {
 	defer r.lock()()
-	first, taken := r.claims[volid]
+	r.destroyed[vmid] = true
+}
+
+// Destroys reports whether a VM is to be destroyed, as far as it has been planned.
+func (r *VolumeRun) Destroys(vmid int) bool {
+	defer r.lock()()
+	return r.destroyed[vmid]
+}
+
+// Claim notes who is to have a volume or a name. It returns who else is to have it, unless both
+// have it already; "" for nobody.
+func (r *VolumeRun) Claim(object string, claim VolumeClaim) (other string) {
+	defer r.lock()()
+	first, taken := r.claims[object]
 	if !taken {
-		r.claims[volid] = claim
+		r.claims[object] = claim
 	}
-	if !taken || first.Disk == claim.Disk || first.Attached && claim.Attached {
+	if !taken || first.By == claim.By || first.Held && claim.Held {
 		return ""
 	}
-	return first.Disk
+	return first.By
 }
 
 // Create notes that a volume is to be created.

@@ -3,6 +3,7 @@ package listing
 import (
 	"context"
 	"fmt"
+	"iter"
 	"path"
 	"regexp"
 	"slices"
@@ -60,6 +61,8 @@ type Guest struct {
 	Node   string
 	Name   string
 	Marker codec.Marker
+	// Volumes are the disks of a VM that is a holder of volumes.
+	Volumes []lifecycle.HeldVolume
 }
 
 // String is what a human knows it by.
@@ -95,8 +98,8 @@ func asGuest(_ context.Context, guest Guest) (*Item, error) {
 }
 
 // Look reads a guest, and reports whether it carries a marker of this provider. A
-// container that holds the volumes of another, which is being reinstalled, is
-// nobody's resource.
+// holder is no guest of its own: of a proxmox_volume, or of the volumes of a container that is
+// being reinstalled.
 type Look func(ctx context.Context) (guest Guest, ours bool, err error)
 
 // Looks are one for each guest of some kinds in the range that the filter lets
@@ -155,7 +158,28 @@ func look(ctx context.Context, client *proxmox.Client, r proxmox.Resource) (Gues
 	marker, ours := config.Marker()
 	_, holds := lifecycle.HoldsFor(config)
 	guest.Marker = marker
+	if lifecycle.HoldsVolumes(config) {
+		holds, guest.Volumes = true, lifecycle.OwnDisks(config)
+	}
 	return guest, ours && !holds && (!config.Template() || client.OfTemplates()), nil
+}
+
+// Read reads guests, several at once, and yields them in order, managed or not.
+func Read(ctx context.Context, looks []Look) iter.Seq2[Guest, error] {
+	type seen struct {
+		guest Guest
+		err   error
+	}
+	return func(yield func(Guest, error) bool) {
+		for each := range ordered(looks, atOnce, func(look Look) seen {
+			guest, _, err := look(ctx)
+			return seen{guest, err}
+		}) {
+			if !yield(each.guest, each.err) {
+				return
+			}
+		}
+	}
 }
 
 // Unread says that a guest of a node could not be read: it may carry any marker.
@@ -171,22 +195,15 @@ func UIDs(ctx context.Context, client *proxmox.Client, bounds proxmox.VMIDRange,
 	if err != nil {
 		return nil, nil, err
 	}
-	type seen struct {
-		guest Guest
-		err   error
-	}
 	uids = map[string]bool{}
-	for each := range ordered(looks, atOnce, func(look Look) seen {
-		guest, _, err := look(ctx)
-		return seen{guest, err}
-	}) {
+	for guest, err := range Read(ctx, looks) {
 		switch {
-		case apierrors.IsUnavailable(each.err) && ctx.Err() == nil:
-			unread = append(unread, Unread{each.guest.Node, each.err})
-		case each.err != nil:
-			return nil, nil, each.err
+		case apierrors.IsUnavailable(err) && ctx.Err() == nil:
+			unread = append(unread, Unread{guest.Node, err})
+		case err != nil:
+			return nil, nil, err
 		default:
-			uids[each.guest.Marker.UID] = true
+			uids[guest.Marker.UID] = true
 		}
 	}
 	return uids, unread, nil

@@ -1,0 +1,291 @@
+package vm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/guests"
+	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// heldName is the attribute of a disk that names a proxmox_volume.
+const heldName = "volume"
+
+var heldSetting = settings.Setting{
+	Name: heldName, Place: heldPlace{settings.Prop{Name: "file", Bare: true}}, Live: settings.HotplugDisk, Kept: true,
+	Form: settings.Text{Validators: []validator.String{
+		stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]*:[^,=\s]*[^,=\s\d.][^,=\s]*$`), "must be the volume_id of a proxmox_volume"),
+	}},
+	Doc: "The `volume_id` of a `proxmox_volume`, which is attached before the first boot. It survives the removal of the disk and every replacement or destroy of the VM. " +
+		"Its size, storage and format are set on the volume. One VM uses it at a time, so `create_before_destroy` fails before it creates anything.",
+}
+
+// heldPlace is a disk's volume.
+type heldPlace struct{ settings.Prop }
+
+// Put drops what the line says of the volume that it had.
+func (p heldPlace) Put(value, volid string) (_ string, err error) {
+	for _, name := range []string{"size", "format"} {
+		if value, err = (settings.Prop{Name: name}).Drop(value); err != nil {
+			return "", err
+		}
+	}
+	return p.Prop.Put(value, volid)
+}
+
+// isHeld reports whether a disk is configured with a proxmox_volume.
+func isHeld(disk map[string]attr.Value) bool { return !settings.IsNull(disk[heldName]) }
+
+// heldVolumes are the ids of the proxmox_volumes in a document, by slot; "" where one is unknown.
+func heldVolumes(d settings.Document) map[string]string {
+	volumes := map[string]string{}
+	for slot, disk := range settings.Entries(d.Values[disksGroup.Name]) {
+		if fields := settings.Fields(disk); isHeld(fields) {
+			volumes[slot] = settings.TextOf(fields[heldName])
+		}
+	}
+	return volumes
+}
+
+func heldAt(slot string) path.Path {
+	return settings.At(disksGroup.Name).AtMapKey(slot).AtName(heldName)
+}
+
+// importHeld leaves volume only in the imported disks that another guest owns.
+func importHeld(state settings.Document, vmid int) {
+	disks := settings.Entries(state.Values[disksGroup.Name])
+	for slot, disk := range disks {
+		fields := settings.Fields(disk)
+		if !codec.IsForeign(settings.TextOf(fields[heldName]), vmid) {
+			fields[heldName] = types.StringNull()
+		}
+		disks[slot] = disksGroup.Object(fields)
+	}
+	if disks != nil {
+		state.Values[disksGroup.Name] = disksGroup.Mapping(disks)
+	}
+}
+
+// planRelease tells the plans of volumes that the VM is to be destroyed.
+func (r *Resource) planRelease(ctx context.Context, req resource.ModifyPlanRequest, diags *diag.Diagnostics) {
+	if r.Ready() && req.Plan.Raw.IsNull() {
+		r.Data.Volumes.Destroy(settings.Load(ctx, req.State, diags).Integer("vmid"))
+	}
+}
+
+// planHeld compares the VM's volumes with what the other plans of the run say of them. It runs
+// for a plan without changes too, and makes no call.
+func (d *vmDraft) planHeld(data *framework.ProviderData) {
+	name := d.Plan.Values["name"]
+	if d.Client == nil || len(d.Replaces) > 0 || !settings.IsKnown(name) {
+		return
+	}
+	for slot := range settings.Entries(d.State.Values["devices"]) {
+		if volid := codec.VolumeIn(d.Device(slot)); codec.IsForeign(volid, d.State.Integer("vmid")) && data.Volumes.Keep(volid) {
+			d.Diags.AddError(fmt.Sprintf("Cannot delete volume %s: it is in use", volid),
+				fmt.Sprintf("%s has it in %s, and Terraform deletes a volume before it updates a VM. Detach it in an apply of its own, or destroy the VM too.", kind.Describe(d.State), slot))
+		}
+	}
+	for slot, volid := range heldVolumes(d.Config) {
+		claim := framework.VolumeClaim{By: d.diskName(slot), Held: volid == codec.VolumeIn(d.Device(slot))}
+		if other := data.Volumes.Claim(volid, claim); volid != "" && other != "" {
+			d.Diags.AddAttributeError(heldAt(slot), "Cannot attach a volume twice", fmt.Sprintf("%s is configured for %s and for %s. Two users destroy its data: give each its own.", volid, other, claim.By))
+		}
+	}
+}
+
+// diskName names a disk in the same way in both plans of a replacement.
+func (d *vmDraft) diskName(slot string) string {
+	return fmt.Sprintf("%s of VM %q", slot, d.Plan.Text("name"))
+}
+
+// checkHeld checks the disks that are configured with a proxmox_volume.
+func (d *vmDraft) checkHeld(ctx context.Context, c *guests.Checker, data *framework.ProviderData) {
+	for slot, disk := range d.Elements(disksGroup.Name) {
+		if !isHeld(disk) || !d.checkHeldSlot(slot, disk) {
+			continue
+		}
+		volid := settings.TextOf(disk[heldName])
+		switch {
+		case volid == "":
+			d.checkFutureVolume(c, data, slot)
+		case volid == codec.VolumeIn(d.Device(slot)):
+			if d.Differs("node", "allowed_nodes", "ha", "replication") {
+				d.checkReach(ctx, c, slot, volid, d.State.Text("node"))
+			}
+		default:
+			d.checkNewHeld(ctx, c, data, slot, volid)
+		}
+	}
+}
+
+// checkHeldSlot refuses settings that belong to the volume, and a slot that has a disk of the VM's
+// own. It reports whether there was neither.
+func (d *vmDraft) checkHeldSlot(slot string, disk map[string]attr.Value) bool {
+	had, ok := codec.VolumeIn(d.Device(slot)), true
+	imported := settings.Fields(settings.Entries(d.State.Values[disksGroup.Name])[slot])
+	for _, name := range []string{"size_gib", "storage", "format", "import_from", "attach", "host_device"} {
+		// A generated configuration repeats what the volume has.
+		if !settings.IsNull(disk[name]) && (had != settings.TextOf(disk[heldName]) || !disk[name].Equal(imported[name])) {
+			d.Diags.AddAttributeError(heldAt(slot).ParentPath().AtName(name), fmt.Sprintf("Cannot set %s of %s: the disk is a proxmox_volume", name, slot),
+				"Remove it here. Size, storage and format are set on the proxmox_volume.")
+			ok = false
+		}
+	}
+	switch inherited := d.template != nil && d.template.Get(slot) != ""; {
+	case inherited && guests.IsRestored(d.Plan):
+		d.Diags.AddAttributeWarning(heldAt(slot), "A proxmox_volume is not restored",
+			slot+" gets the volume as it is now. The copy from the backup stays as an unused disk of the VM; to use that instead, remove volume.")
+	case inherited, d.Device(slot) != "" && !codec.IsForeign(had, d.State.Integer("vmid")) && !d.Unfinished():
+		d.Diags.AddAttributeError(heldAt(slot), fmt.Sprintf("Cannot attach a volume as %s: the VM has a drive of its own there", slot), "Choose a free slot.")
+		return false
+	}
+	return ok
+}
+
+// checkNewHeld checks a volume that the VM does not have yet.
+func (d *vmDraft) checkNewHeld(ctx context.Context, c *guests.Checker, data *framework.ProviderData, slot, volid string) {
+	v, err := lifecycle.LookUpVolume(ctx, c.Client, volid)
+	if err != nil {
+		if !data.IsHeld(volid) { // Otherwise this run adopts it first.
+			framework.AddAttributeError(d.Diags, heldAt(slot), "attach "+volid, err)
+		}
+		return
+	}
+	if !framework.UseOfVolume(ctx, c.Client, volid).Check(ctx, c.Client, d.Diags) {
+		return
+	}
+	d.checkReach(ctx, c, slot, volid, v.Holder.Node)
+	var inUse *lifecycle.VolumeInUseError
+	if err := lifecycle.CheckVolumeFree(ctx, c.Client, v, d.State.Integer("vmid")); !errors.As(err, &inUse) {
+		framework.AddAttributeError(d.Diags, heldAt(slot), "find out whether "+volid+" is in use", err)
+		return
+	}
+	// A managed VM may be destroyed, or give the volume up, before this one attaches it.
+	switch first := inUse.Users[0]; {
+	case len(inUse.Users) > 1 || first.Guest.UID == "":
+		d.Diags.AddAttributeError(heldAt(slot), "Cannot attach a volume that is in use", inUse.Error()+". Two users destroy its data: detach it there first.")
+	case !d.Creates() || first.Name != d.Plan.Text("name"):
+		d.Diags.AddAttributeWarning(heldAt(slot), "A volume that is to be attached is still in use",
+			inUse.Error()+". The apply fails unless that VM is destroyed or gives the volume up first; use depends_on, or two applies.")
+	}
+}
+
+// checkReach refuses a volume on a local storage of a node unless the VM stays there.
+func (d *vmDraft) checkReach(ctx context.Context, c *guests.Checker, slot, volid, node string) {
+	storage, _, _ := codec.SplitVolID(volid)
+	shared, err := c.Client.View.IsShared(ctx, node, storage)
+	if err == nil && !shared {
+		d.rejectLocal(c, slot, node)
+	}
+}
+
+// rejectLocal refuses what a volume on a local storage of a node rules out.
+func (d *vmDraft) rejectLocal(c *guests.Checker, slot, node string) {
+	if conflict := d.localConflict(c, node); conflict != "" {
+		d.Diags.AddAttributeError(heldAt(slot), fmt.Sprintf("Cannot use a volume on a local storage with %s", conflict),
+			fmt.Sprintf("Only node %s has the volume of %s, and Proxmox VE neither migrates nor replicates it with the VM. Keep the VM on %[1]s, without ha and replication, or put the volume on a shared storage.", node, slot))
+	}
+}
+
+func (d *vmDraft) localConflict(c *guests.Checker, node string) string {
+	switch {
+	case settings.IsKnown(d.Config.Values["ha"]):
+		return "ha"
+	case len(settings.Entries(d.Config.Values["replication"])) > 0:
+		return "replication"
+	case c.Node != "" && c.Node != node:
+		return "node " + c.Node
+	}
+	return ""
+}
+
+// checkFutureVolume checks a volume that this run creates, as far as it holds for all that it may
+// be. The check is repeated with its id before the VM is changed.
+func (d *vmDraft) checkFutureVolume(c *guests.Checker, data *framework.ProviderData, slot string) {
+	volumes, disks := data.Volumes.Await(d.diskName(slot))
+	fits := func(v framework.NewVolume) bool { return v.Node == "" || d.localConflict(c, v.Node) == "" }
+	switch {
+	case len(volumes) == 0:
+	case len(disks) > len(volumes):
+		d.Diags.AddAttributeError(heldAt(slot), "Cannot attach a volume twice",
+			fmt.Sprintf("There are fewer new volumes than disks that use one: %s. Two users destroy a volume's data: give each its own.", strings.Join(disks, ", ")))
+	case !slices.ContainsFunc(volumes, fits):
+		d.rejectLocal(c, slot, volumes[0].Node)
+	}
+}
+
+// newHeld are the volumes that the apply attaches, or that an unfinished VM has not started with.
+func (a *vmApply) newHeld() []string {
+	volumes, devices := heldVolumes(a.Config), settings.Entries(a.State.Values["devices"])
+	maps.DeleteFunc(volumes, func(slot, volid string) bool {
+		return !a.First && codec.VolumeIn(settings.TextOf(devices[slot])) == volid
+	})
+	return slices.Sorted(maps.Values(volumes))
+}
+
+// checkHeldFree fails, before anything is changed, where another VM uses a volume.
+func (a *vmApply) checkHeldFree(ctx context.Context) error {
+	for _, volid := range a.newHeld() {
+		v, err := lifecycle.LookUpVolume(ctx, a.Client, volid)
+		if err == nil {
+			err = lifecycle.CheckVolumeFree(ctx, a.Client, v, a.Guest.VMID)
+		}
+		var inUse *lifecycle.VolumeInUseError
+		if errors.As(err, &inUse) {
+			return fmt.Errorf("%w. Two users destroy its data, so nothing was changed. Detach it there first; a VM with a volume cannot have create_before_destroy", err)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// noteHeld records the VM as the user of the volumes that it has attached.
+func (a *vmApply) noteHeld(ctx context.Context) error {
+	for _, volid := range a.newHeld() {
+		if err := lifecycle.NoteVolumeUser(ctx, a.Client, volid, a.Guest.VMID); err != nil {
+			return fmt.Errorf("record it as the user of %s: %w", volid, err)
+		}
+	}
+	return nil
+}
+
+// deleteHeldSnapshots deletes the snapshots of a VM that is about to be destroyed, if they include
+// a proxmox_volume. PVE would leave them inside the volume, where they take space and their names.
+func deleteHeldSnapshots(ctx context.Context, d *guests.Deletion) {
+	volumes := heldVolumes(d.State)
+	if len(volumes) == 0 || settings.IsTrue(d.State.Values["protection"]) {
+		return
+	}
+	guest, err := lifecycle.Find(ctx, d.Client, d.State.Integer("vmid"), d.State.Text("uid"))
+	if err != nil {
+		return // The destroy reports it.
+	}
+	snapshots, err := d.Client.VMs.SnapshotsByVolume(ctx, guest.Node, guest.VMID)
+	for _, volid := range volumes {
+		for _, name := range snapshots[volid] {
+			_, failed := lifecycle.DeleteSnapshot(ctx, d.Client, guest, name, func(proxmox.Snapshot) bool { return true })
+			err = errors.Join(err, failed)
+		}
+	}
+	framework.AddWarning(d.Diags, "delete the snapshots of "+kind.Describe(d.State)+", which stay inside its proxmox_volume", err)
+}

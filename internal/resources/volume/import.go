@@ -1,0 +1,92 @@
+package volume
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// adopt begins the import id of a volume whose VM is unmanaged.
+const adopt = "adopt:"
+
+// ImportState imports a volume by its id. With "adopt:" before that, it takes a disk of a stopped,
+// unmanaged VM, which the next apply turns into its holder.
+func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
+	diags := &resp.Diagnostics
+	id := req.ID
+	if id == "" {
+		id = framework.IdentityText(ctx, req.Identity, "volume_id", diags)
+	}
+	volid, adopts := strings.CutPrefix(id, adopt)
+	if !strings.Contains(volid, ":") { // A storage may be called "adopt".
+		volid, adopts = id, false
+	}
+	if _, _, err := codec.SplitVolID(volid); err != nil || codec.VolumeOwner(volid) == 0 {
+		diags.AddError(fmt.Sprintf("Invalid import id %q", id), "Use the id of a VM's volume, such as ceph:vm-20001-disk-0, or adopt:ceph:vm-20001-disk-0 where the VM is unmanaged.")
+	}
+	client := r.Client(diags)
+	if diags.HasError() || !r.Data.RequireVMIDRange(diags) {
+		return
+	}
+	ctx, cancel := r.WithReadTimeout(ctx)
+	defer cancel()
+	v, err := findImported(ctx, client, volid, adopts)
+	if err != nil {
+		framework.AddError(diags, "import "+volid, err)
+		return
+	}
+	m := model{Name: types.StringValue(fmt.Sprintf("vm-%d-%s", v.Holder.VMID, v.Slot))}
+	m.take(v)
+	for name, value := range map[string]attr.Value{"name": m.Name, "volume_id": m.VolumeID, "holder_vmid": m.HolderVMID, "node": m.Node, "uid": m.UID} {
+		diags.Append(resp.State.SetAttribute(ctx, path.Root(name), value)...)
+	}
+	m.identify(ctx, resp.Identity, diags)
+	saveBirth(ctx, resp.Private, v.Holder, diags)
+}
+
+// findImported finds a volume, and refuses one whose VM is no holder and cannot become one.
+func findImported(ctx context.Context, client *proxmox.Client, volid string, adopts bool) (lifecycle.HeldVolume, error) {
+	owner := proxmox.Guest{Kind: proxmox.KindVM, VMID: codec.VolumeOwner(volid)}
+	if err := client.Gate.CheckRange(owner); err != nil {
+		return lifecycle.HeldVolume{}, err
+	}
+	s, err := client.Gate.Look(ctx, owner)
+	if err != nil {
+		return lifecycle.HeldVolume{}, err
+	}
+	config := s.Config()
+	if config == nil {
+		return lifecycle.HeldVolume{}, client.Gate.Refusal(owner, s)
+	}
+	who := proxmox.NameGuest(proxmox.KindVM, config.VMID, config.Name(), config.Node)
+	v, found := lifecycle.FindVolume(config, volid, "")
+	switch {
+	case !found:
+		return v, fmt.Errorf("it is no disk of %s", who)
+	case lifecycle.HoldsVolumes(config):
+		return v, nil
+	case v.Holder.UID != "":
+		return v, fmt.Errorf("it is a disk of %s, a proxmox_vm, and is destroyed with it. Reassign it to a new, stopped VM in Proxmox VE, and adopt it there", who)
+	case !adopts:
+		return v, fmt.Errorf("%s is an unmanaged VM. To make it the volume's holder, import %q: the next apply marks and protects it", who, adopt+volid)
+	case config.Template():
+		return v, fmt.Errorf("%s is a template", who)
+	case !v.Holder.Known():
+		return v, fmt.Errorf("%s has no SMBIOS UUID, which identifies it until it is marked: give it one first", who)
+	}
+	status, err := client.VMs.Status(ctx, config.Node, config.VMID)
+	if err == nil && (status.Running() || bool(status.HA.Managed)) {
+		err = fmt.Errorf("%s is running or under HA, and a holder never starts: stop it, and remove it from HA", who)
+	}
+	return v, err
+}

@@ -1,0 +1,73 @@
+package volume
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/list"
+	"github.com/hashicorp/terraform-plugin-framework/list/schema"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/listing"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+var _ list.ListResourceWithConfigure = (*Resource)(nil)
+
+// NewList returns the list resource.
+func NewList() list.ListResource { return New() }
+
+// filter selects volumes. What is null selects all.
+type filter struct {
+	Node    types.String `tfsdk:"node"`
+	Storage types.String `tfsdk:"storage"`
+}
+
+// ListResourceConfigSchema describes the filter.
+func (r *Resource) ListResourceConfigSchema(_ context.Context, _ list.ListResourceSchemaRequest, resp *list.ListResourceSchemaResponse) {
+	resp.Schema = schema.Schema{
+		MarkdownDescription: "The volumes whose holders are in the provider's `vmid_range`. Each can be imported by its identity. It reads the configuration of each VM in the range.",
+		Attributes: map[string]schema.Attribute{
+			"node":    schema.StringAttribute{Optional: true, Validators: []validator.String{framework.NodeName()}, MarkdownDescription: "Only volumes whose holder is on this node."},
+			"storage": schema.StringAttribute{Optional: true, Validators: []validator.String{framework.StorageName()}, MarkdownDescription: "Only volumes on this storage."},
+		},
+	}
+}
+
+// List lists the volumes.
+func (r *Resource) List(ctx context.Context, req list.ListRequest, stream *list.ListResultsStream) {
+	var f filter
+	client := listing.Open(ctx, req, stream, &r.ResourceBase, &f, r.Data.RequireVMIDRange)
+	if client == nil {
+		return
+	}
+	listing.Search{
+		Kind: r, Doing: "list volumes", Timeout: r.Data.Timeouts.Read,
+		Candidates: func(ctx context.Context) ([]listing.Candidate, error) {
+			looks, err := listing.Looks(ctx, client, r.Data.VMIDRange, listing.Filter{Node: f.Node}, proxmox.KindVM)
+			var candidates []listing.Candidate
+			for guest, err := range listing.Read(ctx, looks) {
+				if err != nil {
+					candidates = append(candidates, func(context.Context) (*listing.Item, error) { return nil, err })
+				}
+				for _, v := range slices.DeleteFunc(guest.Volumes, f.leavesOut) {
+					candidates = append(candidates, func(context.Context) (*listing.Item, error) { return item(v), nil })
+				}
+			}
+			return candidates, err
+		},
+	}.Into(ctx, req, stream)
+}
+
+func (f filter) leavesOut(v lifecycle.HeldVolume) bool {
+	return v.Name == "" || !f.Storage.IsNull() && f.Storage.ValueString() != v.Disk.Storage()
+}
+
+func item(v lifecycle.HeldVolume) *listing.Item {
+	return &listing.Item{Name: fmt.Sprintf("%s (%s)", v.Name, v.ID()), Identity: map[string]attr.Value{"volume_id": types.StringValue(v.ID())}}
+}

@@ -1,0 +1,76 @@
+package volume
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/hashicorp/terraform-plugin-framework-timeouts/resource/timeouts"
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// model is the configuration, the plan or the state.
+type model struct {
+	Name       types.String  `tfsdk:"name"`
+	Storage    types.String  `tfsdk:"storage"`
+	SizeGiB    types.Float64 `tfsdk:"size_gib"`
+	Node       types.String  `tfsdk:"node"`
+	Format     types.String  `tfsdk:"format"`
+	VolumeID   types.String  `tfsdk:"volume_id"`
+	HolderVMID types.Int64   `tfsdk:"holder_vmid"`
+	// UID is null from the import of an unmanaged VM's volume until the apply that marks the VM.
+	UID       types.String   `tfsdk:"uid"`
+	Protected types.Bool     `tfsdk:"protected"`
+	Timeouts  timeouts.Value `tfsdk:"timeouts"`
+}
+
+func (m *model) String() string { return fmt.Sprintf("volume %q", m.Name.ValueString()) }
+
+func (m *model) size() codec.Size { return settings.BytesOf(m.SizeGiB) }
+
+// privateBirth is the key in private state of the holder's [birth].
+const privateBirth = "birth"
+
+// birth identifies the holder while it has no marker.
+type birth struct {
+	SMBIOSUUID string `json:"smbios_uuid"`
+	CTime      int64  `json:"ctime"`
+}
+
+// holder is the VM that owns the volume, as the state knows it.
+func (m *model) holder(ctx context.Context, private framework.PrivateReader, diags *diag.Diagnostics) proxmox.Guest {
+	born, _ := framework.GetPrivate[birth](ctx, private, privateBirth, diags)
+	return proxmox.Guest{
+		Kind: proxmox.KindVM, VMID: int(m.HolderVMID.ValueInt64()), Node: m.Node.ValueString(), UID: m.UID.ValueString(),
+		SMBIOSUUID: born.SMBIOSUUID, CTime: born.CTime,
+	}
+}
+
+// take fills in what Proxmox VE has. A size that the storage has rounded up stays as it is.
+func (m *model) take(v lifecycle.HeldVolume) {
+	if v.Name != "" {
+		m.Name = types.StringValue(v.Name)
+	}
+	if size := v.Disk.Size; size != nil && !size.Satisfies(m.size()) {
+		m.SizeGiB = types.Float64Value(settings.InGiB(*size))
+	}
+	m.Storage, m.Format = types.StringValue(v.Disk.Storage()), types.StringValue(v.Disk.VolumeFormat())
+	m.VolumeID, m.Protected = types.StringValue(v.ID()), types.BoolValue(v.Secured)
+	m.HolderVMID, m.Node, m.UID = types.Int64Value(int64(v.Holder.VMID)), types.StringValue(v.Holder.Node), framework.TextOrNull(v.Holder.UID)
+}
+
+func (m *model) identify(ctx context.Context, identity *tfsdk.ResourceIdentity, diags *diag.Diagnostics) {
+	framework.SetIdentity(ctx, identity, map[string]attr.Value{"volume_id": m.VolumeID}, diags)
+}
+
+func saveBirth(ctx context.Context, private framework.PrivateWriter, holder proxmox.Guest, diags *diag.Diagnostics) {
+	framework.SetPrivate(ctx, private, privateBirth, birth{holder.SMBIOSUUID, holder.CTime}, diags)
+}

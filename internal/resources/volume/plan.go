@@ -1,0 +1,285 @@
+package volume
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/privileges"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// privatePlanned is the key in private state of the volume's id. Terraform plans a replacement
+// twice, the second time without the state but with the first plan's private state.
+const privatePlanned = "planned"
+
+// ModifyPlan plans the computed attributes, and refuses what would fail or endanger data. A plan
+// that changes nothing makes no call.
+func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	diags := &resp.Diagnostics
+	ctx, cancel := r.WithReadTimeout(ctx)
+	defer cancel()
+	var config, state model
+	if !req.State.Raw.IsNull() {
+		state = framework.Get[model](ctx, req.State, diags)
+	}
+	if !req.Plan.Raw.IsNull() {
+		config = framework.Get[model](ctx, req.Config, diags)
+	}
+	switch {
+	case diags.HasError():
+	case req.Plan.Raw.IsNull():
+		if r.Ready() && r.Data.RequireQuorum(ctx, diags) {
+			r.checkDelete(ctx, &state, state.holder(ctx, req.Private, diags), diags)
+		}
+	case req.State.Raw.IsNull():
+		plan := r.planCreate(ctx, config, req, diags)
+		diags.Append(resp.Plan.Set(ctx, &plan)...)
+	default:
+		plan := r.planUpdate(ctx, config, &state, req, resp)
+		diags.Append(resp.Plan.Set(ctx, &plan)...)
+	}
+}
+
+// claimName refuses a name that another volume of the configuration has.
+func (r *Resource) claimName(m *model, claim framework.VolumeClaim, diags *diag.Diagnostics) {
+	if settings.IsKnown(m.Name) && r.Data.Volumes.Claim(m.String(), claim) != "" {
+		diags.AddAttributeError(path.Root("name"), fmt.Sprintf("Two volumes have the name %q", m.Name.ValueString()),
+			"The name identifies a volume after an interrupted apply. Give each its own, for example with count.index or each.key.")
+	}
+}
+
+func (r *Resource) planCreate(ctx context.Context, plan model, req resource.ModifyPlanRequest, diags *diag.Diagnostics) model {
+	plan.VolumeID, plan.HolderVMID, plan.UID, plan.Protected = types.StringUnknown(), types.Int64Unknown(), types.StringUnknown(), types.BoolValue(true)
+	if plan.Format.IsNull() {
+		plan.Format = types.StringUnknown()
+	}
+	placed := !plan.Node.IsNull()
+	if !placed {
+		plan.Node = types.StringUnknown()
+	}
+	if !r.Ready() || !r.Data.RequireVMIDRange(diags) || !r.Data.RequireQuorum(ctx, diags) {
+		return plan
+	}
+	old, _ := framework.GetPrivate[string](ctx, req.Private, privatePlanned, diags)
+	r.claimName(&plan, framework.VolumeClaim{By: cmp.Or(old, codec.NewUID())}, diags)
+	if old != "" {
+		r.checkReplaced(ctx, old, diags)
+	}
+	if !placed {
+		plan.Node = r.defaultNode(ctx, plan.Storage, diags)
+	}
+	var where framework.NewVolume
+	if storage, ok := r.checkStorage(ctx, &plan, diags); ok && storage.Type != "" && !bool(storage.Shared) {
+		where.Node = plan.Node.ValueString()
+	}
+	r.Data.Volumes.Create(plan.Name.ValueString(), where)
+	framework.AddError(diags, "find an id for the holder of "+plan.String(), r.Data.Client.IDs.Room(ctx))
+	return plan
+}
+
+// defaultNode is the provider's default, else the only node, else the first that has the storage
+// if that is shared.
+func (r *Resource) defaultNode(ctx context.Context, storage types.String, diags *diag.Diagnostics) types.String {
+	if r.Data.Defaults.Node != "" {
+		return types.StringValue(r.Data.Defaults.Node)
+	}
+	nodes, err := r.Data.Client.View.Nodes(ctx)
+	framework.AddError(diags, "list the nodes", err)
+	if err != nil || storage.IsUnknown() {
+		return types.StringUnknown()
+	}
+	for _, node := range slices.SortedFunc(slices.Values(nodes), func(a, b proxmox.Node) int { return cmp.Compare(a.Node, b.Node) }) {
+		if !node.Online() {
+			continue
+		}
+		storages, _ := r.Data.Client.View.Storages(ctx, node.Node) // Another node may respond.
+		if len(nodes) == 1 || slices.ContainsFunc(storages, func(s proxmox.NodeStorage) bool {
+			return s.Storage == storage.ValueString() && bool(s.Shared) && bool(s.Active)
+		}) {
+			return types.StringValue(node.Node)
+		}
+	}
+	diags.AddAttributeError(path.Root("node"), "The volume needs a node",
+		fmt.Sprintf("No node has a shared storage %q. Set node to that of the VM which uses the volume, or set the provider's defaults.node.", storage.ValueString()))
+	return types.StringUnknown()
+}
+
+// checkStorage checks the planned node, storage and format, and the token's privileges.
+func (r *Resource) checkStorage(ctx context.Context, plan *model, diags *diag.Diagnostics) (proxmox.NodeStorage, bool) {
+	client, node := r.Data.Client, plan.Node.ValueString()
+	if node == "" || plan.Storage.IsUnknown() || !framework.CheckNode(ctx, client, node, path.Root("node"), diags) {
+		return proxmox.NodeStorage{}, false
+	}
+	storages, err := client.View.Storages(ctx, node)
+	if err != nil {
+		framework.AddError(diags, "list the storages of node "+node, err)
+		return proxmox.NodeStorage{}, false
+	}
+	storage, ok := framework.FindStorage(ctx, client, storages, node, plan.Storage.ValueString(), "images", path.Root("storage"), diags)
+	if !ok {
+		return storage, false
+	}
+	if format := plan.Format.ValueString(); format != "" && storage.Type != "" && !slices.Contains(storage.Formats.Supported(), format) {
+		diags.AddAttributeError(path.Root("format"), fmt.Sprintf("Storage %s does not support the format %s", storage.Storage, format),
+			fmt.Sprintf("It is of type %s and supports %s. Remove format, or choose another storage.", storage.Type, strings.Join(storage.Formats.Supported(), ", ")))
+	}
+	use := framework.Use{Capability: "volume", Action: "manage " + plan.String(), Scope: privileges.Scope{"images": {storage.Storage}}}
+	if settings.IsKnown(plan.HolderVMID) {
+		use.Scope["vmid"] = []string{plan.HolderVMID.String()}
+	} else if pool := r.Data.Defaults.Pool; pool != "" {
+		use.Scope["pool"] = []string{pool}
+	}
+	return storage, use.Check(ctx, client, diags)
+}
+
+func (r *Resource) planUpdate(ctx context.Context, config model, state *model, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) model {
+	diags := &resp.Diagnostics
+	plan := *state
+	plan.Name, plan.Storage, plan.SizeGiB, plan.Timeouts, plan.Protected = config.Name, config.Storage, config.SizeGiB, config.Timeouts, types.BoolValue(true)
+	if !config.Node.IsNull() {
+		plan.Node = config.Node
+	}
+	if !config.Format.IsNull() {
+		plan.Format = config.Format
+	}
+	if state.UID.IsNull() {
+		plan.UID = types.StringUnknown()
+	}
+	// A value that is not known yet forces no replacement: the data are not destroyed on a suspicion.
+	for name, values := range map[string][2]types.String{"storage": {plan.Storage, state.Storage}, "format": {plan.Format, state.Format}} {
+		if !values[0].IsUnknown() && !values[0].Equal(values[1]) {
+			resp.RequiresReplace.Append(path.Root(name))
+		}
+	}
+	framework.SetPrivate(ctx, resp.Private, privatePlanned, state.VolumeID.ValueString(), diags)
+	if !r.Ready() {
+		return plan
+	}
+	r.claimName(&plan, framework.VolumeClaim{By: state.VolumeID.ValueString(), Held: plan.Name.Equal(state.Name)}, diags)
+	r.Data.Hold(state.VolumeID.ValueString())
+	changes := !plan.Name.Equal(state.Name) || !plan.SizeGiB.Equal(state.SizeGiB) || !plan.Node.Equal(state.Node) || !state.Protected.ValueBool()
+	if !changes && len(resp.RequiresReplace) == 0 || !r.Data.RequireQuorum(ctx, diags) {
+		return plan
+	}
+	holder := state.holder(ctx, req.Private, diags)
+	if len(resp.RequiresReplace) > 0 {
+		diags.AddWarning("Replacing a volume destroys its data",
+			fmt.Sprintf("Another storage or format replaces %s (%s) with an empty volume. To keep the data, detach it, move the disk of VM %d in Proxmox VE, and plan again.",
+				state, state.VolumeID.ValueString(), holder.VMID))
+		r.checkDelete(ctx, state, holder, diags)
+		return plan
+	}
+	r.checkUpdate(ctx, &plan, state, holder, diags)
+	return plan
+}
+
+// checkUpdate checks a change in place.
+func (r *Resource) checkUpdate(ctx context.Context, plan, state *model, holder proxmox.Guest, diags *diag.Diagnostics) {
+	client := r.Data.Client
+	v, err := locate(ctx, client, state, holder)
+	if err == nil {
+		err = client.Gate.CheckRange(holder)
+	}
+	if err != nil {
+		framework.AddError(diags, "update "+state.String(), err)
+		return
+	}
+	if backup, _ := v.Disk.Get("backup"); v.Holder.UID == "" || backup != "0" {
+		diags.AddWarning("A volume's holder is marked and protected",
+			fmt.Sprintf("%s becomes the protected holder of %s. Its backups leave the volume out from then on: back up the VM that uses it.", v.Holder, v.ID()))
+	}
+	storage, ok := r.checkStorage(ctx, plan, diags)
+	if ok && !plan.Node.Equal(state.Node) {
+		if !bool(storage.Shared) {
+			diags.AddAttributeError(path.Root("node"), fmt.Sprintf("Cannot move %s to another node: its storage is local", state),
+				fmt.Sprintf("Its data are on %s of %s. Set node = %[2]q.", storage.Storage, state.Node.ValueString()))
+		}
+		framework.Use{Capability: "vm.migrate", Action: "migrate the holder of " + state.String(), Scope: privileges.Scope{"vmid": {state.HolderVMID.String()}}}.Check(ctx, client, diags)
+	}
+	if settings.IsKnown(plan.SizeGiB) && !plan.SizeGiB.Equal(state.SizeGiB) {
+		checkGrowth(ctx, client, v, plan, state, diags)
+	}
+}
+
+// checkGrowth refuses to shrink a volume, and to resize it behind a running guest.
+func checkGrowth(ctx context.Context, client *proxmox.Client, v lifecycle.HeldVolume, plan, state *model, diags *diag.Diagnostics) {
+	here, real := path.Root("size_gib"), state.size()
+	// The holder does not learn of a resize through the VM that uses the volume.
+	if listed, found, err := client.View.File(ctx, v.Holder.Node, v.ID()); err == nil && found {
+		real = max(real, codec.Size(listed.Size))
+	}
+	if plan.size() < real && !real.Satisfies(plan.size()) {
+		diags.AddAttributeError(here, fmt.Sprintf("Cannot shrink %s", state),
+			fmt.Sprintf("It has %s, and Proxmox VE cannot shrink a volume. Set size_gib to at least %v.", real, settings.InGiB(real)))
+		return
+	}
+	_, err := lifecycle.ResizingUser(ctx, client, v)
+	framework.AddAttributeError(diags, here, "grow "+state.String(), err)
+}
+
+var errUnmarked = errors.New("its holder has no marker. Apply the configuration with the volume once, which writes the marker, or remove the volume from the state")
+
+// checkDelete refuses to delete a volume that a guest names and goes on naming.
+func (r *Resource) checkDelete(ctx context.Context, state *model, holder proxmox.Guest, diags *diag.Diagnostics) {
+	v, err := locate(ctx, r.Data.Client, state, holder)
+	switch {
+	case errors.Is(err, errGone):
+		return
+	case err == nil && v.Holder.UID == "":
+		err = errUnmarked
+	case err == nil:
+		err = r.checkUsers(ctx, v, diags)
+	}
+	addDeleteError(diags, state, err)
+}
+
+// checkReplaced is [Resource.checkDelete] for a replacement that Terraform was told to make.
+func (r *Resource) checkReplaced(ctx context.Context, volid string, diags *diag.Diagnostics) {
+	v, err := lifecycle.LookUpVolume(ctx, r.Data.Client, volid)
+	if err == nil { // Otherwise it is gone already, or its deletion reports why not.
+		addDeleteError(diags, &model{Name: types.StringValue(v.Name)}, r.checkUsers(ctx, v, diags))
+	}
+}
+
+// checkUsers fails for users that this run certainly keeps. A managed guest may be destroyed
+// first; if it is not, its own plan refuses, or the apply does where it has none.
+func (r *Resource) checkUsers(ctx context.Context, v lifecycle.HeldVolume, diags *diag.Diagnostics) error {
+	users, err := lifecycle.VolumeUsers(ctx, r.Data.Client, v)
+	if err != nil {
+		return err
+	}
+	kept := r.Data.Volumes.Delete(v.ID())
+	users = slices.DeleteFunc(users, func(user lifecycle.VolumeUser) bool { return r.Data.Volumes.Destroys(user.Guest.VMID) })
+	inUse := &lifecycle.VolumeInUseError{Volume: v.ID(), Users: users}
+	switch {
+	case len(users) == 0:
+	case kept || slices.ContainsFunc(users, func(user lifecycle.VolumeUser) bool { return user.Guest.UID == "" }):
+		return inUse
+	default:
+		diags.AddWarning("A volume that is to be deleted is still in use", inUse.Error()+". The apply deletes it only if it destroys that guest first.")
+	}
+	return nil
+}
+
+func addDeleteError(diags *diag.Diagnostics, state *model, err error) {
+	var inUse *lifecycle.VolumeInUseError
+	if !errors.As(err, &inUse) {
+		framework.AddError(diags, "delete "+state.String(), err)
+		return
+	}
+	diags.AddError(fmt.Sprintf("Cannot delete %s: it is in use", state),
+		inUse.Error()+". Detach it, and delete the snapshots that name it, in an apply of its own; or destroy the guest too.")
+}

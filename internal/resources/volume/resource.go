@@ -1,0 +1,195 @@
+// Package volume is proxmox_volume, a data disk that outlives the VMs that use it.
+package volume
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+var _ framework.Importable = (*Resource)(nil)
+
+// Resource is proxmox_volume.
+type Resource struct{ framework.ResourceBase }
+
+// New returns the resource. Its id changes where somebody moves the volume to another storage.
+func New() *Resource { return &Resource{framework.ResourceBase{Name: "volume", MutableIdentity: true}} }
+
+// Create creates the holder with its volume. After an error nothing is in the state: the next
+// apply finds an unfinished holder by the volume's name.
+func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
+	diags := &resp.Diagnostics
+	plan, client := framework.Begin[model](ctx, r.Data, req.Plan, diags)
+	if client == nil {
+		return
+	}
+	bounded, cancel := framework.Bounded(ctx, plan.Timeouts.Create, r.Data.Timeouts.Create, diags)
+	defer cancel()
+	v, warnings, err := lifecycle.CreateVolume(bounded, client, lifecycle.VolumeSpec{
+		Name: plan.Name.ValueString(), Node: plan.Node.ValueString(), Storage: plan.Storage.ValueString(),
+		Format: plan.Format.ValueString(), Pool: r.Data.Defaults.Pool, Size: plan.size(),
+	})
+	if len(warnings) > 0 {
+		diags.AddWarning("Creating "+plan.String()+" gave warnings", strings.Join(warnings, "\n"))
+	}
+	if err != nil {
+		framework.AddError(diags, "create "+plan.String(), err,
+			fmt.Sprintf("If Proxmox VE has created the VM volume-%s nevertheless, the next apply takes it over.", plan.Name.ValueString()))
+		return
+	}
+	ctx = context.WithoutCancel(ctx)
+	plan.take(v)
+	diags.Append(resp.State.Set(ctx, &plan)...)
+	plan.identify(ctx, resp.Identity, diags)
+	saveBirth(ctx, resp.Private, v.Holder, diags)
+}
+
+// errGone says that a volume is proven not to exist.
+var errGone = errors.New("the volume does not exist any more")
+
+// locate reads the holder, in one call, and finds the volume in it. A holder without its marker
+// that still has the volume is returned without a uid: its data are not forgotten for that.
+func locate(ctx context.Context, client *proxmox.Client, m *model, holder proxmox.Guest) (lifecycle.HeldVolume, error) {
+	s, err := client.Gate.Look(ctx, holder)
+	if err != nil {
+		return lifecycle.HeldVolume{}, err
+	}
+	config := s.Config()
+	if config == nil && !s.Standing().Lost() || s.Standing() == proxmox.Stub {
+		return lifecycle.HeldVolume{}, client.Gate.Refusal(holder, s)
+	}
+	if config == nil {
+		return lifecycle.HeldVolume{}, fmt.Errorf("%w: %w", errGone, client.Gate.Refusal(holder, s))
+	}
+	v, found := lifecycle.FindVolume(config, m.VolumeID.ValueString(), m.Name.ValueString())
+	// Another volume's adoption, or a killed one, may have marked it.
+	adopted := holder.UID == "" && lifecycle.HoldsVolumes(config)
+	// Terraform drops private state when the provider is killed in an update.
+	unproven := !holder.Known() && v.Holder.UID == ""
+	switch {
+	case s.Standing() == proxmox.Stranger && (!found || !adopted && !unproven):
+		return v, fmt.Errorf("%w: %w", errGone, client.Gate.Refusal(holder, s))
+	case found:
+		return v, nil
+	case len(lifecycle.UnusedSlotsOf(m.VolumeID.ValueString())(config)) > 0:
+		return v, fmt.Errorf("%s is an unused disk of its holder, %s: attach it there again in Proxmox VE", m.VolumeID.ValueString(), holder)
+	}
+	return v, fmt.Errorf("%w: %s does not have it", errGone, holder)
+}
+
+// Read refreshes the state. A volume whose holder cannot be reached stays as it was.
+func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
+	diags := &resp.Diagnostics
+	state, client := framework.Begin[model](ctx, r.Data, req.State, diags)
+	if client == nil {
+		return
+	}
+	state.identify(ctx, resp.Identity, diags)
+	if r.Data.KeepsState(ctx, diags) {
+		return
+	}
+	ctx, cancel := framework.Bounded(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, diags)
+	defer cancel()
+	v, err := locate(ctx, client, &state, state.holder(ctx, resp.Private, diags))
+	switch {
+	case errors.Is(err, errGone):
+		diags.AddWarning("The "+state.String()+" was deleted outside Terraform", err.Error())
+		resp.State.RemoveResource(ctx)
+	case proxmox.HasStanding(err, proxmox.Unreachable), proxmox.HasStanding(err, proxmox.Stub):
+		framework.AddWarning(diags, "read "+state.String()+"; its last known state is kept", err)
+	case err != nil:
+		framework.AddError(diags, "read "+state.String(), err)
+	default:
+		uid := state.UID
+		state.take(v)
+		if v.Holder.UID == "" {
+			state.UID = uid // The next apply writes the marker again.
+		}
+		diags.Append(resp.State.Set(ctx, &state)...)
+		state.identify(ctx, resp.Identity, diags)
+		saveBirth(ctx, resp.Private, v.Holder, diags)
+	}
+}
+
+// Update marks and protects the holder, renames and grows the volume, and migrates the holder.
+func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
+	diags := &resp.Diagnostics
+	plan := framework.Get[model](ctx, req.Plan, diags)
+	state, client := framework.Begin[model](ctx, r.Data, req.State, diags)
+	if client == nil {
+		return
+	}
+	bounded, cancel := framework.Bounded(ctx, plan.Timeouts.Update, r.Data.Timeouts.Update, diags)
+	defer cancel()
+	holder := state.holder(ctx, req.Private, diags)
+	defer r.Data.Volumes.LockHolder(holder.VMID)()
+	v, err := locate(bounded, client, &state, holder)
+	if err == nil {
+		plan.UID, err = change(bounded, client, v, &plan, &state)
+	}
+	if err != nil {
+		framework.AddError(diags, "update "+state.String(), err)
+		plan = state // The next refresh shows what has changed.
+	}
+	diags.Append(resp.State.Set(context.WithoutCancel(ctx), &plan)...)
+	plan.identify(context.WithoutCancel(ctx), resp.Identity, diags)
+}
+
+// change brings a volume to what is planned, and returns the holder's uid.
+func change(ctx context.Context, client *proxmox.Client, v lifecycle.HeldVolume, plan, state *model) (uid types.String, err error) {
+	if v.Holder.UID == "" {
+		v.Name, v.Holder.UID = plan.Name.ValueString(), state.UID.ValueString()
+		if v.Holder.UID == "" {
+			v.Holder.UID = codec.NewUID()
+		}
+		if v.Holder.UID, err = lifecycle.AdoptVolume(ctx, client, v); err != nil {
+			return uid, fmt.Errorf("mark its holder: %w", err)
+		}
+	}
+	if err := lifecycle.SecureVolume(ctx, client, v, plan.Name.ValueString()); err != nil {
+		return uid, fmt.Errorf("protect its holder: %w", err)
+	}
+	if !plan.SizeGiB.Equal(state.SizeGiB) {
+		if err := lifecycle.GrowVolume(ctx, client, v, plan.size()); err != nil {
+			return uid, fmt.Errorf("grow it: %w", err)
+		}
+	}
+	if !plan.Node.Equal(state.Node) {
+		if _, err := lifecycle.Migrate(ctx, client, v.Holder, nil, plan.Node.ValueString(), "", lifecycle.PowerOptions{}); err != nil {
+			return uid, err
+		}
+	}
+	return types.StringValue(v.Holder.UID), nil
+}
+
+// Delete deletes the volume unless a guest names it. One that is gone is a success.
+func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
+	diags := &resp.Diagnostics
+	state, client := framework.Begin[model](ctx, r.Data, req.State, diags)
+	if client == nil {
+		return
+	}
+	ctx, cancel := framework.Bounded(ctx, state.Timeouts.Delete, r.Data.Timeouts.Delete, diags)
+	defer cancel()
+	holder := state.holder(ctx, req.Private, diags)
+	defer r.Data.Volumes.LockHolder(holder.VMID)()
+	v, err := locate(ctx, client, &state, holder)
+	switch {
+	case errors.Is(err, errGone):
+		return
+	case err == nil && v.Holder.UID == "":
+		err = errUnmarked
+	case err == nil:
+		err = lifecycle.DeleteVolume(ctx, client, v)
+	}
+	addDeleteError(diags, &state, err)
+}

@@ -1,0 +1,69 @@
+package volume
+
+import (
+	"context"
+
+	"github.com/hashicorp/terraform-plugin-framework-timeouts/resource/timeouts"
+	"github.com/hashicorp/terraform-plugin-framework-validators/float64validator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/resource/identityschema"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+
+	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/computed"
+	"terraform-provider-proxmox/internal/framework/settings"
+)
+
+// longestName leaves room in a DNS label for the prefix of the holder's name.
+const longestName = 56
+
+// Schema describes the resource.
+func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
+	resp.Schema = schema.Schema{
+		MarkdownDescription: "A data disk that survives every replacement and destroy of the VM that uses it. " +
+			"Attach it with `disks = { scsi1 = { volume = proxmox_volume.data.volume_id } }` on `proxmox_vm`, to one VM at a time.\n\n" +
+			"Proxmox VE deletes a disk with the VM that owns it, so a holder owns the volume: a protected VM named `volume-<name>` that never starts and takes one id of `vmid_range`. " +
+			"The volume is in the backups of the VM that uses it, not of the holder; while it is detached, it is in no backup. " +
+			"On a local storage it keeps its VM on that node, without `ha` and `replication`.",
+		Attributes: map[string]schema.Attribute{
+			"name": schema.StringAttribute{
+				Required: true, Validators: []validator.String{framework.DNSName(), stringvalidator.LengthAtMost(longestName)},
+				MarkdownDescription: "The volume's name: letters, digits, dots and hyphens. It must be unique in the configuration, and should be in `vmid_range`: " +
+					"by it the next apply finds a volume that a killed apply has created.",
+			},
+			"storage": schema.StringAttribute{
+				Required: true, Validators: []validator.String{framework.StorageName()},
+				MarkdownDescription: "The storage, with the content `images`. Changing this **destroys the volume and its data**, and creates an empty one.",
+			},
+			"size_gib": schema.Float64Attribute{
+				Required: true, Validators: []validator.Float64{float64validator.AtLeast(1.0 / 1024), settings.WholeMiB{}},
+				MarkdownDescription: "The size in GiB, whole MiB. The volume grows in place, also under a running VM; it cannot shrink.",
+			},
+			"node": schema.StringAttribute{
+				Optional: true, Computed: true, Validators: []validator.String{framework.NodeName()},
+				MarkdownDescription: "The node of the holder, and of the data on a local storage. Defaults to the provider's `defaults.node`, or else to the first node that has the shared storage. " +
+					"It can change only on a shared storage, where it migrates the holder.",
+			},
+			"format": schema.StringAttribute{
+				Optional: true, Computed: true, Validators: []validator.String{stringvalidator.OneOf("raw", "qcow2", "vmdk")},
+				MarkdownDescription: "`raw`, `qcow2` or `vmdk`, as far as the storage supports it. Defaults to the storage's format. " +
+					"Changing this **destroys the volume and its data**, and creates an empty one.",
+			},
+			"volume_id":   computed.String("The volume's id, such as `ceph:vm-20001-disk-0`, for `disks.*.volume` of a VM."),
+			"holder_vmid": computed.Int64("The id of the VM that owns the volume."),
+			"uid":         computed.String("The random id in the holder's marker."),
+			"protected": computed.Bool("Whether the holder is marked and protected, does not start with its node, and leaves the volume out of its backups. " +
+				"While it is `false`, the next apply restores that."),
+			"timeouts": timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true}),
+		},
+	}
+}
+
+// IdentitySchema describes what identifies the volume.
+func (r *Resource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
+	resp.IdentitySchema = identityschema.Schema{Attributes: map[string]identityschema.Attribute{
+		"volume_id": identityschema.StringAttribute{RequiredForImport: true, Description: "The volume's id, such as `ceph:vm-20001-disk-0`."},
+	}}
+}
