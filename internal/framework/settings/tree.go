@@ -41,6 +41,9 @@ type Setting struct {
 	// OnlyIfSet settings of an object are not read, and so left alone, until they are configured
 	// or imported. A new attribute needs it where people may have set its value by hand.
 	OnlyIfSet bool
+	// Filled settings of a configured device are in the state even if they are not configured,
+	// since only PVE knows them.
+	Filled bool
 	// Fixed settings cannot be changed once their device was made.
 	Fixed bool
 	// Root tells which values, as PVE writes them, PVE takes from root@pam alone,
@@ -215,9 +218,7 @@ func (g *Group) Attributes() map[string]schema.Attribute {
 // attribute is the group's schema.
 func (g *Group) attribute() schema.Attribute {
 	if g.Slots == nil {
-		return nestedAttribute{schema.SingleNestedAttribute{
-			Optional: true, Computed: true, MarkdownDescription: g.Doc, Attributes: g.Attributes(),
-		}}
+		return schema.SingleNestedAttribute{Optional: true, Computed: !g.holdsSecret(), MarkdownDescription: g.Doc, Attributes: g.Attributes()}
 	}
 	return schema.MapNestedAttribute{
 		Optional: true, Computed: true, MarkdownDescription: g.Doc,
@@ -226,14 +227,9 @@ func (g *Group) attribute() schema.Attribute {
 	}
 }
 
-// nestedAttribute may be computed though a child is write-only. The framework's own
-// check refuses that, as it would make the child known after apply with all else that is
-// not configured; here the table plans. An interface hides the check.
-type nestedAttribute struct{ schema.NestedAttribute }
-
 // Effective are the settings of the group that PVE has, to be read and not configured.
 func (g *Group) Effective() *Group {
-	effective := g.Without(func(s *Setting) bool { return s.Source == Local || s.Source == Secret })
+	effective := g.Without(func(s *Setting) bool { return s.Source == Local || s.Source == Secret || s.IsDerived() })
 	effective.report()
 	return effective
 }
