@@ -1,0 +1,33 @@
+package cluster_test
+
+import (
+	"encoding/pem"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/textfile"
+)
+
+func TestCertificateFilesAsSaved(t *testing.T) {
+	t.Parallel()
+	lab := networkLab(t)
+	certificate, key := signed(t, "pve1.example.com")
+	config := func(certificate, key string) o {
+		return o{"node": "pve1", "uploaded": o{"certificate": certificate, "private_key_wo": key}}
+	}
+	object := lab.Manage(t, "proxmox_certificate")
+	encrypted := string(pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: []byte("sealed")}))
+	for says, refused := range map[string]o{
+		"uploaded.certificate: this is a private key": config(certificate+key, certificate+key),
+		"is encrypted with a passphrase":              config(certificate, encrypted),
+		"holds no private key":                        config(certificate, certificate),
+	} {
+		plan, diagnostics := object.Plan(t, refused)
+		if plan != nil || !diagnostics.Mention(says) || diagnostics.Mention(strings.Split(key, "\n")[1]) {
+			t.Errorf("want %q: %s", says, diagnostics)
+		}
+	}
+	settle(t, lab, object, config(textfile.BOM+certificate, textfile.BOM+key))
+	settle(t, lab, object, nil)
+	settle(t, lab, object, config(certificate, certificate+key))
+}
