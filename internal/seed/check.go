@@ -3,16 +3,19 @@ package seed
 import (
 	"fmt"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+
+	"terraform-provider-proxmox/internal/textfile"
 )
 
 // InputError is what is wrong with a file of a seed. It never repeats values of
 // the file, which may be secret.
 type InputError struct {
+	// Part says where in a compressed or multipart file it is, such as "part 2"; may be empty.
+	Part string
 	// Line is the line that is wrong, from 1 on; 0 stands for the whole file.
 	Line int
 	// Problem says what is wrong, Remedy what to do about it; a remedy may be
@@ -25,6 +28,9 @@ func (e *InputError) Error() string {
 	if e.Line > 0 {
 		text = fmt.Sprintf("line %d: %s", e.Line, text)
 	}
+	if e.Part != "" {
+		text = e.Part + ": " + text
+	}
 	if e.Remedy != "" {
 		text += ". " + e.Remedy
 	}
@@ -32,13 +38,6 @@ func (e *InputError) Error() string {
 }
 
 const cloudConfig = "#cloud-config"
-
-// headers are the beginnings by which cloud-init tells the kinds of user data
-// apart, in lower case as it compares them.
-var headers = []string{
-	"#!", "#cloud-config-jsonp", "#cloud-config-archive", "#cloud-boothook", "#part-handler",
-	"#include-once", "#include", "## template: jinja", "#upstart-job",
-}
 
 // CheckUserData checks user data: of a cloud-config its header and its YAML. What is
 // another system's, such as Talos', Ignition's or cloudbase-init's, is fine as it is, and
@@ -54,6 +53,8 @@ func CheckUserData(content string) error {
 		return checkMapping(content)
 	case isForCloudInit(content):
 		return nil
+	case strings.HasPrefix(lower, cloudConfig+"\r"):
+		return &InputError{Line: 1, Problem: "the lines end with a carriage return alone", Remedy: "Save the file with LF or CRLF line endings"}
 	case strings.HasPrefix(lower, cloudConfig) || strings.HasPrefix(lower, "# cloud-config"):
 		return &InputError{
 			Line: lineOf(content, trimmed), Problem: "the header is not exactly " + cloudConfig,
@@ -68,6 +69,9 @@ func CheckVendorData(content string) error {
 	trimmed := strings.TrimSpace(content)
 	if err := CheckUserData(content); err != nil || trimmed == "" || isForCloudInit(content) {
 		return err
+	}
+	if isForCloudInit(textfile.Decode(content)) {
+		return whyIgnored(content)
 	}
 	return &InputError{
 		Line: lineOf(content, trimmed), Problem: "there is no header that cloud-init knows, so that it would ignore the vendor data",
@@ -90,13 +94,15 @@ func isMessage(content string) bool {
 
 // isForCloudInit reports whether a content begins as cloud-init wants it.
 func isForCloudInit(content string) bool {
-	lower := strings.ToLower(strings.TrimSpace(content))
-	return isCloudConfig(content) || isMessage(content) ||
-		slices.ContainsFunc(headers, func(header string) bool { return strings.HasPrefix(lower, header) })
+	if typeOf(content) == typeConfig {
+		return isCloudConfig(content)
+	}
+	// cloud-init ran upstart jobs until version 22.
+	return typeOf(content) != "" || isMessage(content) || strings.HasPrefix(strings.ToLower(strings.TrimSpace(content)), "#upstart-job")
 }
 
-// cloudConfigKey is a line that hardly anything but a cloud-config has.
-var cloudConfigKey = regexp.MustCompile(`(?m)^(packages|package_update|package_upgrade|runcmd|bootcmd|write_files|ssh_authorized_keys|chpasswd):`)
+// cloudConfigKey is a line that begins with a key of a cloud-config.
+var cloudConfigKey = regexp.MustCompile(`(?m)^"?(` + strings.Join(configKeys, "|") + `)"?:`)
 
 // LacksHeader reports whether user data look like a cloud-config whose first line was
 // forgotten: cloud-init would ignore them.
@@ -191,7 +197,7 @@ var (
 	yamlAnchor = regexp.MustCompile(`anchor '[^']*'`)
 )
 
-func syntaxError(err error) error {
+func syntaxError(err error) *InputError {
 	text := err.Error()
 	problem := &InputError{}
 	if match := yamlLine.FindStringSubmatch(text); match != nil {

@@ -20,6 +20,7 @@ func TestChecks(t *testing.T) {
 		"nothing":                 {seed.CheckUserData, "", 0, ""},
 		"cloud-config":            {seed.CheckUserData, "#cloud-config\npackages: [nginx]\n", 0, ""},
 		"with CRLF":               {seed.CheckUserData, "#cloud-config\r\na: b\r\n", 0, ""},
+		"with CR alone":           {seed.CheckUserData, "#cloud-config\ra: b\r", 1, "carriage return alone"},
 		"an empty one":            {seed.CheckUserData, "#cloud-config\n", 0, ""},
 		"a script":                {seed.CheckUserData, "#!/bin/sh\n: [\n", 0, ""},
 		"a template":              {seed.CheckUserData, "## template: jinja\n#cloud-config\n{% if x %}: [\n", 0, ""},

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+
+	"terraform-provider-proxmox/internal/textfile"
 )
 
 // Login is who may sign in to the guest. It stands beside the user data, which stay as
@@ -70,8 +72,14 @@ func joinParts(first, second string) string {
 // CheckLogin checks that user data leave a login its effect, or a part of one. Only what
 // of it is set matters, not its value. named is set where the user is named beside them.
 func CheckLogin(userData string, l Login, named bool) error {
+	if unpacked, err := gunzip(userData, MaxContent); err == nil {
+		userData = unpacked
+	}
 	if strings.TrimSpace(userData) == "" {
 		return nil
+	}
+	if !isForCloudInit(userData) && isForCloudInit(textfile.Decode(userData)) {
+		return whyIgnored(userData)
 	}
 	if !isForCloudInit(userData) {
 		return &InputError{
@@ -86,6 +94,23 @@ func CheckLogin(userData string, l Login, named bool) error {
 	if err != nil {
 		return nil //nolint:nilerr // The user data's own check says so.
 	}
+	if conflict := l.conflict(config, named); conflict != nil {
+		return conflict
+	}
+	return nil
+}
+
+// InspectLogin is [CheckLogin] for the cloud-configs within a MIME message, an archive or a
+// template; nil where they leave the login its effect.
+func InspectLogin(userData string, l Login, named bool) *InputError {
+	merged := &yaml.Node{Kind: yaml.MappingNode}
+	for _, config := range slices.Backward(inspectUserData(userData).configs) {
+		merged.Content = append(merged.Content, config.Content...) // The first of a key is found.
+	}
+	return l.conflict(merged, named)
+}
+
+func (l Login) conflict(config *yaml.Node, named bool) *InputError {
 	said := func(key string) *InputError {
 		return &InputError{Problem: "the user data have " + key + " themselves, which would overrule it", Remedy: "Say it in one place"}
 	}

@@ -66,8 +66,8 @@ func (f Form) Attributes() map[string]schema.Attribute {
 		"sha256":    computed.String("The SHA-256 digest in hex by which the image is named. It is the image's own, but where there is a `password_wo`: for that its version counts, so that nobody can try guesses by it."),
 		"size":      computed.Int64("The image's size in bytes, as the storage lists it."),
 	}
-	addText(attributes, "user_data", userData, "The user data. A `#cloud-config` is checked; a script (`#!`), and what another system than cloud-init reads "+
-		"(Talos, Ignition, cloudbase-init), is passed as it is.", "user_data_base64")
+	addText(attributes, "user_data", userData, "The user data. The plan warns of what cloud-init would ignore or drop. The data are passed unchanged, "+
+		"also those of other systems (Talos, Ignition, cloudbase-init).", "user_data_base64")
 	attributes["user_data_base64"] = schema.StringAttribute{
 		Optional: true, Validators: []validator.String{encoded{userData}},
 		MarkdownDescription: "As `user_data`, in base64, for what is no text, such as what is compressed: `filebase64(…)` or `base64gzip(…)`.",
@@ -208,8 +208,8 @@ func exclusive(name string) validator.String { return stringvalidator.ConflictsW
 func along(name string) validator.String { return stringvalidator.AlsoRequires(sibling(name)) }
 
 var (
-	userData      = fileValidator{"user data", seed.CheckUserData}
-	vendorData    = fileValidator{"vendor data", seed.CheckVendorData}
-	metaData      = fileValidator{"meta data", seed.CheckMetaData}
-	networkConfig = networkValidator{fileValidator{"network configuration", seed.CheckNetworkConfig}}
+	userData      = fileValidator{"user data", seed.CheckUserData, seed.InspectUserData}
+	vendorData    = fileValidator{"vendor data", seed.CheckVendorData, seed.InspectUserData}
+	metaData      = fileValidator{"meta data", seed.CheckMetaData, seed.InspectMetaData}
+	networkConfig = networkValidator{fileValidator{"network configuration", seed.CheckNetworkConfig, seed.InspectNetworkConfig}}
 )

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -13,6 +14,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/seed"
 )
 
@@ -20,6 +22,8 @@ import (
 type fileValidator struct {
 	what  string
 	check func(content string) error
+	// inspect finds what cloud-init would ignore of a content that check accepts.
+	inspect func(content string) seed.Report
 }
 
 func (v fileValidator) Description(context.Context) string {
@@ -40,10 +44,26 @@ func (v fileValidator) ValidateString(_ context.Context, req validator.StringReq
 	}
 	err := v.check(content)
 	v.refuse(req.Path, err, &resp.Diagnostics)
-	if err == nil && seed.LacksHeader(content) {
-		resp.Diagnostics.AddAttributeWarning(req.Path, "The "+v.what+" may lack its first line",
-			"It looks like a cloud-config, and cloud-init ignores one that does not begin with #cloud-config. It is passed as it is.")
+	if err == nil {
+		v.warn(req.Path, v.inspect(content), &resp.Diagnostics)
 	}
+}
+
+// warn adds one warning for all findings. They are no errors: such a seed can be applied, and
+// a guest may be running with it.
+func (v fileValidator) warn(at path.Path, report seed.Report, diags *diag.Diagnostics) {
+	if report.PrivateKey != nil {
+		framework.AddPrivateKeyError(diags, at, fmt.Sprintf("%s: %v.", at, report.PrivateKey))
+		return
+	}
+	if len(report.Warnings) == 0 {
+		return
+	}
+	var detail strings.Builder
+	for _, each := range report.Warnings {
+		fmt.Fprintf(&detail, "%s: %v.\n", at, each)
+	}
+	diags.AddAttributeWarning(at, "cloud-init would ignore all or part of the "+v.what, detail.String()+"\nThe seed contains it unchanged.")
 }
 
 func (v fileValidator) refuse(at path.Path, err error, diags *diag.Diagnostics) {
@@ -99,6 +119,8 @@ func (l login) check(ctx context.Context, config tfsdk.Config, at path.Path, val
 	}
 	if err := seed.CheckLogin(userData, l.part, !given("user").IsNull()); err != nil {
 		diags.AddAttributeError(at, "The user data leave no room for "+at.String(), fmt.Sprintf("%v.", err))
+	} else if conflict := seed.InspectLogin(userData, l.part, !given("user").IsNull()); conflict != nil {
+		diags.AddAttributeWarning(at, "The user data leave no room for "+at.String(), fmt.Sprintf("%v.", conflict))
 	}
 }
 
@@ -125,6 +147,13 @@ func (v networkValidator) ValidateDynamic(ctx context.Context, req validator.Dyn
 		problem.Line = 0 // An object has no lines.
 	}
 	v.refuse(req.Path, err, &resp.Diagnostics)
+	if err == nil {
+		report := v.inspect(written)
+		for _, each := range report.Warnings {
+			each.Line = 0
+		}
+		v.warn(req.Path, report, &resp.Diagnostics)
+	}
 }
 
 // method accepts a way of having an address that fits the address beside it.

@@ -67,32 +67,6 @@ func (a *vmApply) placeSeed(ctx context.Context, config *proxmox.GuestConfig) er
 	return nil
 }
 
-// leaveSeed takes the guest's seed out of its drive where it is to be made anew on the
-// node that the guest moves to: PVE moves no VM that has an image of its node.
-func (a *vmApply) leaveSeed(ctx context.Context) error {
-	if planned, ok := seedOf(ctx, a.Plan.Values["seed"], a.Diags); ok && !planned.VolumeID.IsUnknown() {
-		return nil
-	}
-	err := a.Configure(ctx, func(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
-		update := proxmox.ConfigUpdate{Set: map[string]string{}}
-		for slot, drive := range config.CDROMs() {
-			if a.isOwnSeed(drive.Volume) {
-				update.Set[slot] = emptyDrive
-			}
-		}
-		for slot, value := range config.Pending {
-			if update.Set[slot] == "" && a.isOwnSeed(mediumIn(value)) {
-				update.Revert = append(update.Revert, slot)
-			}
-		}
-		return update, nil
-	})
-	if err != nil {
-		return fmt.Errorf("take the seed out of its drive, to move the VM: %w", err)
-	}
-	return nil
-}
-
 // retireSeed remembers that another image takes the place of the one in state.
 // Until the state is written, a failure would leave the new one: it is on the
 // list of what is to go, too.

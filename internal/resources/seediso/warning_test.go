@@ -1,0 +1,71 @@
+package seediso_test
+
+import (
+	"encoding/base64"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/seed"
+)
+
+func TestIgnoredDataKeepTheirBytes(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	files := seed.Files{
+		UserData: "\ufeff#cloud-config\npackages: [nginx]\n", VendorData: "#cloud-config\na: 1\na: 2\n",
+		MetaData: "{\n\t\"instance-id\": \"one\"\n}", NetworkConfig: "version: 2\n---\nversion: 2\n",
+	}
+	resource := lab.Manage(t, "proxmox_seed_iso")
+	plan, diagnostics := resource.Plan(t, protocol.Object{
+		"storage": "seeds", "user_data_base64": base64.StdEncoding.EncodeToString([]byte(files.UserData)),
+		"vendor_data": files.VendorData, "meta_data": files.MetaData, "network_config": files.NetworkConfig,
+	})
+	if plan == nil {
+		t.Fatal(diagnostics)
+	}
+	image, err := seed.NewImage(files)
+	protocol.Must(t, err)
+	digest, err := image.SHA256()
+	protocol.Must(t, err)
+	if applied := plan.Apply(t); len(applied) != 0 || resource.State["sha256"] != digest {
+		t.Errorf("the image is %v, want %s: %s", resource.State["sha256"], digest, applied)
+	}
+}
+
+func TestPrivateKeyInUserDataIsRefused(t *testing.T) {
+	t.Parallel()
+	const key = "#cloud-config\nusers:\n  - ssh_authorized_keys:\n      - '-----BEGIN OPENSSH PRIVATE KEY----- c2VjcmV0'\n"
+	_, diagnostics := newLab(t).Manage(t, "proxmox_seed_iso").Plan(t, protocol.Object{"storage": "seeds", "user_data": key})
+	diagnostics.Errors().Single(t, "user_data: this is a private key", "line 4")
+	if diagnostics.Mention("c2VjcmV0") {
+		t.Error(diagnostics)
+	}
+}
+
+// TestAccSeedISO_warnings has the CLI show a warning for each file of a seed, also a VM's own.
+func TestAccSeedISO_warnings(t *testing.T) {
+	t.Parallel()
+	target := acctest.New(t)
+	workspace := target.Workspace(t)
+	acctest.Must(t, workspace.Write(target.Provider()+`
+resource "proxmox_seed_iso" "files" {
+  storage        = "seeds"
+  user_data      = base64gzip("#cloud-config\npackages: [nginx]\n")
+  meta_data      = "{\n\t\"instance-id\": \"one\"\n}"
+  network_config = { version = "2" }
+}
+
+resource "proxmox_vm" "packed" {
+  name = "a"
+  seed = {
+    storage          = "seeds"
+    user             = "ops"
+    user_data_base64 = base64gzip("#cloud-config\npackages: [nginx]\n")
+    vendor_data      = "#cloud-config\npackages: [nginx]\npackages: [git]\n"
+  }
+}
+`))
+	acctest.Says(t, acctest.MustRun(t, workspace, "validate"), "Use user_data_base64", "meta_data: line 2: there is a tab",
+		"network_config: the version is a text", "seed.vendor_data: line 3: a key is given twice")
+}

@@ -1,0 +1,253 @@
+package seed
+
+import (
+	"bytes"
+	"compress/gzip"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+	"unicode/utf8"
+
+	"go.yaml.in/yaml/v4"
+
+	"terraform-provider-proxmox/internal/textfile"
+)
+
+// maxFindings bounds the warnings about one file.
+const maxFindings = 10
+
+// Report is what cloud-init would ignore or drop of a file that passes its check.
+type Report struct {
+	Warnings []*InputError
+	// PrivateKey is where a private key is given as a public SSH key; nil for nowhere.
+	PrivateKey *InputError
+}
+
+// inspection follows cloud-init's reader through one file.
+type inspection struct {
+	Report
+	// part says where in the file the text at hand is; "" for the file itself.
+	part string
+	// unpacked counts the bytes that came out of gzip, parts the parts seen so far.
+	unpacked, parts int
+	// configs are the cloud-configs in the order in which cloud-init merges them.
+	configs []*yaml.Node
+	// keys are their top-level keys, scripts the file names of scripts, each with its part.
+	keys, scripts map[string]string
+	// handler is set once a part handler was seen, which may take any content type.
+	handler bool
+}
+
+func newInspection() *inspection {
+	return &inspection{keys: map[string]string{}, scripts: map[string]string{}}
+}
+
+func (in *inspection) warn(line int, problem, remedy string) {
+	if len(in.Warnings) < maxFindings {
+		in.Warnings = append(in.Warnings, &InputError{Part: in.part, Line: line, Problem: problem, Remedy: remedy})
+	}
+}
+
+// InspectUserData reports what cloud-init would ignore or drop of user data or vendor data,
+// inside gzip and MIME too. Data of Talos, Ignition and cloudbase-init get no warning.
+func InspectUserData(content string) Report { return inspectUserData(content).Report }
+
+func inspectUserData(content string) *inspection {
+	in := newInspection()
+	if isGzip(content) {
+		var ok bool
+		if content, ok = in.gunzip(content); !ok {
+			return in
+		}
+		in.part = "inside the gzip"
+	}
+	// That is how cloud-init tells a MIME message.
+	const headerWindow = 4096
+	hasVersion := strings.Contains(strings.ToLower(content[:min(len(content), headerWindow)]), "mime-version:")
+	switch {
+	case hasVersion && typeOf(content) == "" && mimeStart.MatchString(content):
+		in.message(content)
+	case isMessage(content) && hasVersion:
+		in.warn(1, "there is whitespace before the MIME headers, so all of it is ignored", "Remove it; an indented heredoc begins with <<-")
+	case isMessage(content):
+		in.warn(1, "the MIME message has no MIME-Version header, so all of it is ignored", "Add the line MIME-Version: 1.0")
+	default:
+		in.content(typeOf(content), content, "")
+	}
+	return in
+}
+
+// The content types that cloud-init handles.
+const (
+	typeConfig  = "text/cloud-config"
+	typeArchive = "text/cloud-config-archive"
+	typePatch   = "text/cloud-config-jsonp"
+	typeScript  = "text/x-shellscript"
+	typeJinja   = "text/jinja2"
+	typeHandler = "text/part-handler"
+)
+
+// typesByHeader has longer headers before those that they begin with.
+var typesByHeader = [][2]string{
+	{"#cloud-config-archive", typeArchive},
+	{"#cloud-config-jsonp", typePatch},
+	{cloudConfig, typeConfig},
+	{"#!", typeScript},
+	{"## template: jinja", typeJinja},
+	{"#part-handler", typeHandler},
+	{"#cloud-boothook", "text/cloud-boothook"},
+	{"#include-once", "text/x-include-once-url"},
+	{"#include", "text/x-include-url"},
+}
+
+// typeOf is the content type that cloud-init takes from a first line; "" for none.
+func typeOf(content string) string {
+	content = strings.TrimSpace(content)
+	for _, each := range typesByHeader {
+		if header := each[0]; len(content) >= len(header) && strings.EqualFold(content[:len(header)], header) {
+			return each[1]
+		}
+	}
+	return ""
+}
+
+// content inspects a text of a content type. mergeType is its Merge-Type header, if any.
+func (in *inspection) content(contentType, content, mergeType string) {
+	switch contentType {
+	case "":
+		if cause := whyIgnored(content); cause != nil {
+			in.warn(cause.Line, cause.Problem, cause.Remedy)
+		}
+	case typeConfig:
+		in.cloudConfig(content, mergeType)
+	case typeArchive:
+		in.archive(content)
+	case typeHandler:
+		in.handler = true
+	case typePatch:
+		if _, patch, _ := strings.Cut(content, "["); !json.Valid([]byte("[" + patch)) {
+			in.warn(0, "the JSON patch is not a valid JSON list, so it is dropped", "")
+		}
+	case typeJinja:
+		in.template(content)
+	default:
+		if strings.HasPrefix(contentType, typeScript) && !strings.HasPrefix(content, "#!") {
+			in.warn(1, "the script does not begin with #!, so it cannot be executed",
+				"Put #!/bin/sh first, without a blank line, indentation or byte order mark before it; an indented heredoc begins with <<-")
+		}
+	}
+}
+
+// template inspects a Jinja template as far as that can be done without rendering it.
+func (in *inspection) template(content string) {
+	_, body, _ := strings.Cut(content, "\n")
+	switch contentType := typeOf(body); {
+	case strings.HasPrefix(strings.TrimSpace(body), "{"):
+	case contentType == "" || contentType == typeJinja:
+		in.warn(2, "no header follows ## template: jinja, so the template is ignored", "Make #cloud-config or #!/bin/sh its second line")
+	case contentType == typeConfig && !jinjaSyntax.MatchString(body):
+		in.cloudConfig(content, "")
+	}
+}
+
+func isGzip(content string) bool { return strings.HasPrefix(content, "\x1f\x8b") }
+
+var errTooLarge = errors.New("too large")
+
+// gunzip unpacks at most limit bytes.
+func gunzip(content string, limit int) (string, error) {
+	reader, err := gzip.NewReader(strings.NewReader(content))
+	if err != nil {
+		return "", err
+	}
+	var unpacked bytes.Buffer
+	_, err = io.Copy(&unpacked, io.LimitReader(reader, int64(limit)+1))
+	if unpacked.Len() > limit {
+		err = errTooLarge
+	}
+	return unpacked.String(), err
+}
+
+func (in *inspection) gunzip(content string) (string, bool) {
+	unpacked, err := gunzip(content, MaxContent-in.unpacked)
+	in.unpacked = min(in.unpacked+len(unpacked), MaxContent)
+	switch {
+	case errors.Is(err, errTooLarge):
+		in.warn(0, fmt.Sprintf("it unpacks to more than %d bytes and is not checked", MaxContent), "")
+	case err != nil:
+		in.warn(0, "the gzip data are cut off or damaged, so all of it is ignored", "Compress with base64gzip(), or read a .gz file with filebase64()")
+	}
+	return unpacked, err == nil
+}
+
+var (
+	jinjaSyntax = regexp.MustCompile(`\{[{%#]`)
+	mimeStart   = regexp.MustCompile(`^(From |[!-9;-~]+:)`)
+	// lateHeader is a header that comments, or YAML's own markers, come before.
+	lateHeader = regexp.MustCompile(`(?i)\A(?:[ \t]*(?:#.*|---.*|%.*)?\r?\n)+?[ \t]*(?:#cloud-config|#!/)`)
+	fileName   = regexp.MustCompile(`(?i)^([^\s{<#]*[/\\][^\s]*|[^\n{<#]+\.(ya?ml|cfg|conf|txt|sh|tpl|tftpl|tmpl|gz|ign|json|ps1))$`)
+	// otherSystem is what Talos, Ignition, cloudbase-init, Kairos or Bottlerocket read.
+	otherSystem = regexp.MustCompile(`(?im)\A\s*(#ps1|rem\s+cmd|<powershell|<script|<\?xml|<unattend|-----BEGIN CERTIFICATE|#(kairos|node)-config)|` +
+		`^"?(machine|cluster|apiVersion)"?:|^"?version"?:\s*"?v1alpha|^\[settings|"(ignition|machine)"\s*:`)
+	otherCompression = []string{"\xfd7zXZ", "BZh", "\x28\xb5\x2f\xfd", "PK\x03\x04"}
+)
+
+// whyIgnored explains a content without a header that cloud-init knows. It returns nil for
+// one that is empty, or meant for another system.
+func whyIgnored(content string) *InputError {
+	cause := func(line int, problem, remedy string) *InputError {
+		return &InputError{Line: line, Problem: problem + ", so cloud-init ignores all of it", Remedy: remedy}
+	}
+	text := textfile.Decode(content)
+	trimmed := strings.TrimSpace(text)
+	hasHeader := typeOf(text) != "" || isMessage(text)
+	switch {
+	case trimmed == "", !hasHeader && otherSystem.MatchString(text):
+		return nil
+	case textfile.IsUTF16(content):
+		return cause(0, "it is encoded in UTF-16", "Save it as UTF-8 without a byte order mark (BOM)")
+	case strings.HasPrefix(content, textfile.BOM):
+		return cause(1, "it begins with a byte order mark (BOM)", `Save it as UTF-8 without one, or write trimprefix(file(…), "\ufeff")`)
+	case isGzip(content):
+		return cause(0, "it is compressed twice, or is a gzip part without the type application/gzip", "Compress it once")
+	case hasAnyPrefix(content, otherCompression):
+		return cause(0, "it is compressed with something else than gzip", "Compress it with base64gzip()")
+	case !utf8.ValidString(content) || strings.ContainsRune(content, 0):
+		return nil
+	case lateHeader.MatchString(text):
+		return cause(1+strings.Count(lateHeader.FindString(text), "\n"), "the header is not the first line", "Remove the --- or the comments before it")
+	case strings.HasPrefix(trimmed, "```"):
+		return cause(1, "it is in a Markdown code fence", "Remove the lines with ```")
+	case typeOf(textfile.Value(text)) != "":
+		return cause(1, "there is a quote or an invisible character before the header", "Remove it")
+	case isEncoded(trimmed):
+		return cause(0, "it is still in base64", "Use user_data_base64 for what is encoded once, such as the default output of cloudinit_config")
+	case strings.HasPrefix(trimmed, "http://") || strings.HasPrefix(trimmed, "https://"):
+		return cause(1, "it is a URL", "Put the line #include before it")
+	case fileName.MatchString(trimmed):
+		return cause(0, "it is the name of a file, not its content", "Read the file with file() or templatefile()")
+	case LacksHeader(text):
+		return cause(1, "it looks like a cloud-config, but may lack its first line", "Begin with "+cloudConfig)
+	}
+	return cause(1, "it begins with no header that cloud-init knows",
+		"Begin with "+cloudConfig+", or with #!/bin/sh for a script. If another system reads the data, they reach it unchanged")
+}
+
+func hasAnyPrefix(content string, prefixes []string) bool {
+	for _, prefix := range prefixes {
+		if strings.HasPrefix(content, prefix) {
+			return true
+		}
+	}
+	return false
+}
+
+// isEncoded reports whether a text is gzip, or cloud-init's data, in base64.
+func isEncoded(text string) bool {
+	decoded, err := base64.StdEncoding.DecodeString(text)
+	return err == nil && (isGzip(string(decoded)) || isForCloudInit(textfile.Decode(string(decoded))))
+}

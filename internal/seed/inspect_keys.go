@@ -1,0 +1,122 @@
+package seed
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+)
+
+// configKeys are top-level keys of a cloud-config. Others may be those of a newer cloud-init,
+// or of a module of the image's own, so only their misspellings are reported.
+var configKeys = strings.Fields(`bootcmd chpasswd disable_root disk_setup final_message fqdn fs_setup groups growpart hostname
+	keyboard locale manage_etc_hosts mounts ntp package_reboot_if_required package_update package_upgrade packages password phone_home
+	power_state preserve_hostname resize_rootfs runcmd ssh_authorized_keys ssh_deletekeys ssh_import_id ssh_keys ssh_pwauth timezone
+	user users write_files yum_repos`)
+
+var (
+	separators = strings.NewReplacer("_", "", "-", "")
+	// baseSixty is what YAML 1.1 reads as a number, such as a MAC address of digits alone.
+	baseSixty = regexp.MustCompile(`^[1-9][0-9]*(:[0-5]?[0-9])+$`)
+)
+
+// misspelt warns of keys that differ from a known one only in case, separators or a plural.
+func (in *inspection) misspelt(root *yaml.Node, known []string) {
+	stem := func(key string) string { return strings.TrimSuffix(separators.Replace(strings.ToLower(key)), "s") }
+	meant := map[string]string{}
+	for _, key := range known {
+		meant[stem(key)] = key
+	}
+	for i := 0; i < len(root.Content); i += 2 {
+		if key := root.Content[i]; meant[stem(key.Value)] != "" && !slices.Contains(known, key.Value) {
+			in.warn(key.Line, "cloud-init does not know the key "+key.Value+" and ignores it", "Write "+meant[stem(key.Value)])
+		}
+	}
+}
+
+// cloudConfig inspects one cloud-config.
+func (in *inspection) cloudConfig(content, mergeType string) {
+	root := in.yaml(content)
+	if root == nil || root.Tag == "!!null" {
+		return
+	}
+	if root.Kind != yaml.MappingNode {
+		in.warn(root.Line, "it is not a mapping"+dropsAll, "")
+		return
+	}
+	in.configs = append(in.configs, root)
+	in.misspelt(root, configKeys)
+	merges := mergeType != "" || valueOf(root, "merge_how") != nil || valueOf(root, "merge_type") != nil
+	for i := 0; i+1 < len(root.Content); i += 2 {
+		key, value := root.Content[i], root.Content[i+1]
+		if earlier, set := in.keys[key.Value]; set && earlier != in.part && !merges && len(value.Content) > 0 {
+			in.warn(key.Line, "this key replaces the same key of "+earlier+", whose value is dropped",
+				`Merge the two, or give this part the merge type "list(append)+dict(no_replace,recurse_list)+str()"`)
+		}
+		in.keys[key.Value] = in.part
+		switch key.Value {
+		case "runcmd", "bootcmd", "write_files":
+			in.list(key, value)
+		case "network":
+			in.warn(key.Line, "cloud-init does not take the network configuration from here", "Give it as network_config or interfaces")
+		}
+	}
+}
+
+// list inspects a list of commands or files, which its module takes whole or not at all.
+func (in *inspection) list(key, value *yaml.Node) {
+	if value.Kind == yaml.MappingNode || value.Kind == yaml.ScalarNode && value.Value != "" && value.Tag != "!!null" {
+		in.warn(key.Line, key.Value+" is not a list, so none of it is applied", `Begin each entry with "- "`)
+		return
+	}
+	for _, entry := range value.Content {
+		switch isFile := key.Value == "write_files"; {
+		case !isFile && entry.Kind == yaml.MappingNode:
+			in.warn(entry.Line, `a command with ": " in it is read as a mapping, so no command of `+key.Value+" runs", "Put the whole command in quotes")
+		case isFile && entry.Kind == yaml.MappingNode && valueOf(entry, "path") == nil && valueOf(entry, "<<") == nil:
+			in.warn(entry.Line, "an entry of write_files has no path, so it is skipped", "")
+		}
+	}
+}
+
+// InspectMetaData reports what cloud-init would ignore or drop of meta data.
+func InspectMetaData(content string) Report {
+	in := newInspection()
+	if root := in.yaml(content); root != nil && root.Kind == yaml.MappingNode {
+		in.misspelt(root, []string{"instance-id", "local-hostname", "public-keys", "network-interfaces"})
+	}
+	return in.Report
+}
+
+// InspectNetworkConfig reports what cloud-init would ignore or drop of a network configuration.
+func InspectNetworkConfig(content string) Report {
+	in := newInspection()
+	root := in.yaml(content)
+	if root == nil || root.Kind != yaml.MappingNode {
+		return in.Report
+	}
+	if below := valueOf(root, "network"); below != nil {
+		if len(root.Content) > 2 {
+			in.warn(root.Line, "there are keys beside network, which cloud-init ignores", "Indent them below network")
+		}
+		root = below
+	}
+	switch version := valueOf(root, "version"); {
+	case version == nil:
+	case !isPlain(version):
+		in.warn(version.Line, "the version is a text and not a number, so the configuration is not applied", "Remove its quotes")
+	case version.Value == "1" && valueOf(root, "config") == nil:
+		in.warn(version.Line, "version 1 has its interfaces in the list config, and there is none, so nothing is applied", "With ethernets it is version 2")
+	case version.Value == "2" && valueOf(root, "config") != nil:
+		in.warn(version.Line, "version 2 has no key config, so its entries are ignored", "With a list config it is version 1")
+	default:
+		in.misspelt(root, []string{"ethernets", "bonds", "bridges", "vlans", "wifis"})
+	}
+	walk(root, nil, func(node, _ *yaml.Node) {
+		if isPlain(node) && baseSixty.MatchString(node.Value) {
+			in.warn(node.Line, "an unquoted address of digits and colons is read as a number, so it matches no interface", "Put it in quotes")
+		}
+	})
+	return in.Report
+}
