@@ -1,6 +1,7 @@
 package provider
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strconv"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -22,7 +24,7 @@ func (s *settings) options(diags *diag.Diagnostics) proxmox.Options {
 		Connection: proxmox.Connection{
 			Endpoint:          s.endpoint.value,
 			FallbackEndpoints: commaSeparated(s.fallbackEndpoints.value),
-			TokenID:           s.tokenID.value,
+			TokenID:           textfile.Token(s.tokenID.value),
 			TokenSecret:       s.tokenSecret.value,
 			TokenSecretFile:   s.tokenSecretFile.value,
 			Username:          s.username.value,
@@ -33,6 +35,12 @@ func (s *settings) options(diags *diag.Diagnostics) proxmox.Options {
 			Fingerprint:       s.fingerprint.value,
 			Insecure:          s.readInsecure(diags),
 			Cluster:           s.cluster.value,
+
+			Headers:               s.readHeaders(diags),
+			ClientCertificateFile: s.clientCertificateFile.value,
+			ClientCertificatePEM:  s.clientCertificatePEM.value,
+			ClientKeyFile:         s.clientKeyFile.value,
+			ClientKeyPEM:          s.clientKeyPEM.value,
 		},
 		VMIDRange:     s.vmidRange.readRange(diags),
 		TemplateRange: s.templateRange.readRange(diags),
@@ -93,6 +101,35 @@ func (s *settings) splitToken(options *proxmox.Options, diags *diag.Diagnostics)
 		return
 	}
 	options.TokenID, options.TokenSecret = id, secret
+}
+
+// readHeaders reads the headers of the block, or of the environment: a JSON object, or one
+// "Name: value" a line. Its errors repeat nothing of them.
+func (s *settings) readHeaders(diags *diag.Diagnostics) map[string]string {
+	if len(s.config.Headers) == 0 && !s.headers.given() {
+		return nil
+	}
+	const form = `must be a JSON object of strings, or one "Name: value" a line`
+	headers := map[string]string{}
+	for name, value := range s.config.Headers {
+		if value != nil {
+			headers[name] = *value
+		}
+	}
+	if strings.HasPrefix(s.headers.value, "{") {
+		if json.Unmarshal([]byte(s.headers.value), &headers) != nil {
+			s.headers.fail(diags, form)
+		}
+		return headers
+	}
+	for line := range strings.Lines(s.headers.value) {
+		if name, value, found := strings.Cut(line, ":"); found {
+			headers[strings.TrimSpace(name)] = value
+		} else if strings.TrimSpace(line) != "" {
+			s.headers.fail(diags, form)
+		}
+	}
+	return headers
 }
 
 func (s *settings) readInsecure(diags *diag.Diagnostics) bool {
@@ -197,6 +234,9 @@ func (s *settings) addErrors(err error, diags *diag.Diagnostics) {
 			framework.AddError(diags, "configure the provider", single)
 			continue
 		}
+		if !from.given() && from != s.headers && s.renames != "" && !from.wrong {
+			from.hint, s.renames = s.renames, "" // Once is enough.
+		}
 		from.fail(diags, option.Problem)
 	}
 }
@@ -224,6 +264,12 @@ func (s *settings) byField(field string) *setting {
 		"TemplateRange":     s.templateRange,
 		"LedgerPool":        s.pool,
 		"Limits":            s.limits,
+
+		"Headers":               s.headers,
+		"ClientCertificateFile": s.clientCertificateFile,
+		"ClientCertificatePEM":  s.clientCertificatePEM,
+		"ClientKeyFile":         s.clientKeyFile,
+		"ClientKeyPEM":          s.clientKeyPEM,
 	}[field]
 }
 
@@ -238,10 +284,10 @@ func (s *setting) fail(diags *diag.Diagnostics, problem string) {
 	switch {
 	case s.fromEnv:
 		detail += fmt.Sprintf("\n\nThe value comes from the environment variable %s, which stands in for the attribute %s.", s.env, s.at)
-	case !s.given() && s.env != "":
+	case !s.given() && s.env != "" && !s.at.Equal(path.Root("headers")):
 		detail += fmt.Sprintf("\n\nSet it in the provider block, or %s in the environment.", s.env)
 	}
-	diags.AddAttributeError(s.at, "Invalid provider configuration", detail)
+	diags.AddAttributeError(s.at, "Invalid provider configuration", detail+s.hint)
 }
 
 // split undoes errors.Join.

@@ -11,6 +11,12 @@ type model struct {
 	CAPEM          *string `tfsdk:"ca_pem"`
 	TLSFingerprint *string `tfsdk:"tls_fingerprint"`
 
+	Headers               map[string]*string `tfsdk:"headers"`
+	ClientCertificateFile *string            `tfsdk:"client_certificate_file"`
+	ClientCertificatePEM  *string            `tfsdk:"client_certificate_pem"`
+	ClientKeyFile         *string            `tfsdk:"client_key_file"`
+	ClientKeyPEM          *string            `tfsdk:"client_key_pem"`
+
 	TokenID         *string `tfsdk:"token_id"`
 	TokenSecret     *string `tfsdk:"token_secret"`
 	TokenSecretFile *string `tfsdk:"token_secret_file"`

@@ -94,6 +94,7 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	}
 	warnInsecure(options, &resp.Diagnostics)
 	warnReadable("token_secret_file", options.TokenSecretFile, &resp.Diagnostics)
+	warnReadable("client_key_file", options.ClientKeyFile, &resp.Diagnostics)
 	warnReadable("password_file", options.PasswordFile, &resp.Diagnostics)
 	if err := client.CheckSignIn(ctx); err != nil {
 		framework.AddError(&resp.Diagnostics, "sign in to Proxmox VE", err)

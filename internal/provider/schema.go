@@ -2,6 +2,7 @@ package provider
 
 import (
 	"context"
+	"maps"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/int64validator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/listvalidator"
@@ -24,7 +25,8 @@ func (p *proxmoxProvider) Schema(_ context.Context, _ provider.SchemaRequest, re
 		Attributes: map[string]schema.Attribute{
 			"endpoint": schema.StringAttribute{
 				Optional: true,
-				MarkdownDescription: "The node to talk to, `https://host` or `https://host:port`; the port is 8006 unless given. " +
+				MarkdownDescription: "The node to talk to, `https://host` or `https://host:port`; the port defaults to 8006. It may end in `/api2/json`. " +
+					"Behind a reverse proxy it may have a path, such as `https://proxy.example.com/pve`; the port then defaults to 443. " +
 					"Environment: `PROXMOX_ENDPOINT`.",
 			},
 			"fallback_endpoints": schema.ListAttribute{
@@ -97,6 +99,35 @@ func (p *proxmoxProvider) Schema(_ context.Context, _ provider.SchemaRequest, re
 			"limits":      limitsAttribute(),
 			"timeouts":    timeoutsAttribute(),
 			"fence_scope": fenceScopeAttribute(),
+		},
+	}
+	maps.Copy(resp.Schema.Attributes, proxyAttributes())
+}
+
+// proxyAttributes are for a reverse proxy in front of the API.
+func proxyAttributes() map[string]schema.Attribute {
+	return map[string]schema.Attribute{
+		"headers": schema.MapAttribute{
+			Optional: true, Sensitive: true, ElementType: types.StringType,
+			MarkdownDescription: "Extra HTTP headers for each API request, by name, such as the service token of an access proxy. They are never logged. " +
+				"Environment: `PROXMOX_HEADERS`, as a JSON object or one `Name: value` a line.",
+		},
+		"client_certificate_file": schema.StringAttribute{
+			Optional: true,
+			MarkdownDescription: "A PEM file with a client certificate and its chain, for a proxy that requires mutual TLS. It may contain the key, too. " +
+				"Environment: `PROXMOX_CLIENT_CERTIFICATE_FILE`.",
+		},
+		"client_certificate_pem": schema.StringAttribute{
+			Optional: true, Sensitive: true,
+			MarkdownDescription: "The client certificate as text. Environment: `PROXMOX_CLIENT_CERTIFICATE_PEM`.",
+		},
+		"client_key_file": schema.StringAttribute{
+			Optional:            true,
+			MarkdownDescription: "A PEM file with the client certificate's private key, without a passphrase. Environment: `PROXMOX_CLIENT_KEY_FILE`.",
+		},
+		"client_key_pem": schema.StringAttribute{
+			Optional: true, Sensitive: true,
+			MarkdownDescription: "The client certificate's private key as text. Environment: `PROXMOX_CLIENT_KEY_PEM`.",
 		},
 	}
 }

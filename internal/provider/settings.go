@@ -24,22 +24,28 @@ type setting struct {
 	// wrong is set once an error about it was reported: what follows from it
 	// need not be reported too.
 	wrong bool
+	// hint ends the error about it.
+	hint string
 }
 
 // settings are the values of the configuration that the environment can give.
 type settings struct {
-	endpoint, fallbackEndpoints                  *setting
-	insecure, caFile, caPEM, fingerprint         *setting
-	token, tokenID, tokenSecret, tokenSecretFile *setting
-	username, password, passwordFile             *setting
-	cluster, vmidRange, templateRange            *setting
-	node, storage, bridge, pool                  *setting
+	endpoint, fallbackEndpoints                          *setting
+	insecure, caFile, caPEM, fingerprint                 *setting
+	token, tokenID, tokenSecret, tokenSecretFile         *setting
+	username, password, passwordFile                     *setting
+	headers, clientCertificateFile, clientCertificatePEM *setting
+	clientKeyFile, clientKeyPEM                          *setting
+	cluster, vmidRange, templateRange                    *setting
+	node, storage, bridge, pool                          *setting
 
 	limits                                  *setting
 	requests, tasksPerNode, tasksPerStorage *setting
 	create, read, update, remove            *setting
 
 	config model
+	// renames is the hint at variables of other providers; may be empty.
+	renames string
 }
 
 // lookup finds a variable of the environment, and tells whether it is set.
@@ -64,6 +70,7 @@ func newSettings(config model, env lookup) *settings {
 	defaults, limits, timeouts := path.Root("defaults"), path.Root("limits"), path.Root("timeouts")
 	s := &settings{
 		config:            config,
+		renames:           renameHint(env),
 		endpoint:          root("endpoint", "PROXMOX_ENDPOINT", config.Endpoint),
 		fallbackEndpoints: root("fallback_endpoints", "PROXMOX_FALLBACK_ENDPOINTS", joined(config.FallbackEndpoints)),
 		insecure:          root("insecure", "PROXMOX_INSECURE", boolText(config.Insecure)),
@@ -98,6 +105,7 @@ func newSettings(config model, env lookup) *settings {
 		each.clean()
 	}
 	s.readEndpoints(env)
+	s.readProxy(env)
 	s.readTrust(env)
 	s.readCredentials(env)
 	for _, alone := range []*setting{
@@ -120,6 +128,20 @@ func (s *settings) readEndpoints(env lookup) {
 		fill(env, s.fallbackEndpoints)
 	}
 	fill(env, s.endpoint)
+}
+
+// readProxy takes the headers, and the client certificate with its key.
+func (s *settings) readProxy(env lookup) {
+	s.headers = root("headers", "PROXMOX_HEADERS", nil)
+	if s.config.Headers == nil {
+		fill(env, s.headers)
+	}
+	s.clientCertificateFile = root("client_certificate_file", "PROXMOX_CLIENT_CERTIFICATE_FILE", s.config.ClientCertificateFile)
+	s.clientCertificatePEM = root("client_certificate_pem", "PROXMOX_CLIENT_CERTIFICATE_PEM", s.config.ClientCertificatePEM)
+	s.clientKeyFile = root("client_key_file", "PROXMOX_CLIENT_KEY_FILE", s.config.ClientKeyFile)
+	s.clientKeyPEM = root("client_key_pem", "PROXMOX_CLIENT_KEY_PEM", s.config.ClientKeyPEM)
+	fill(env, s.clientCertificateFile, s.clientCertificatePEM)
+	fill(env, s.clientKeyFile, s.clientKeyPEM)
 }
 
 func (s *settings) readTrust(env lookup) {

@@ -40,7 +40,7 @@ func TestOptions(t *testing.T) {
 		"nothing":          {func(o *Options) { *o = Options{} }, map[string]string{"Endpoint": "missing", "TokenID": "empty", "TokenSecret": "missing"}},
 		"http":             {func(o *Options) { o.Endpoint = "http://pve1" }, map[string]string{"Endpoint": "https://"}},
 		"no scheme":        {func(o *Options) { o.Endpoint = "pve1:8006" }, map[string]string{"Endpoint": "https://"}},
-		"a path":           {func(o *Options) { o.Endpoint = "https://pve1/api2/json" }, map[string]string{"Endpoint": "without a path"}},
+		"a path":           {func(o *Options) { o.Endpoint = "https://pve1/api2/json/nodes" }, map[string]string{"Endpoint": "must end after"}},
 		"credentials":      {func(o *Options) { o.Endpoint = "https://root:x@pve1" }, map[string]string{"Endpoint": "credentials"}},
 		"no host":          {func(o *Options) { o.Endpoint = "https://:8006" }, map[string]string{"Endpoint": "no host"}},
 		"fallback":         {func(o *Options) { o.FallbackEndpoints = []string{"https://pve2", "http://pve3"} }, map[string]string{"FallbackEndpoints": "https://"}},

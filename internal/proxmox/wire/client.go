@@ -49,13 +49,17 @@ func New(o Connection, requests int, standing Standing, p *Problems) *Client {
 	c := &Client{options: o, host: hosts[0], silent: newSilences(o.Retry.Patience)}
 	credentials := newCredentials(c, p)
 	config := o.tlsConfig(p)
+	o.presentCertificate(config, p)
+	proxy := reverseProxy{prefixes: o.prefixes(p), headers: o.headers(p)}
 	if p.Err() != nil {
 		return c
 	}
 
 	// What a request passes, the innermost first: the log, the bound of requests in
 	// flight, credentials, errors, the choice of the endpoint, repetition.
-	var chain http.RoundTripper = newTransports(config, requests)
+	innermost := newTransports(config, requests)
+	innermost.proxy = proxy
+	var chain http.RoundTripper = innermost
 	chain = &logging{next: chain, log: o.Log, clock: o.Clock}
 	chain = &limiting{next: chain, slots: make(chan struct{}, single(requests)), clock: o.Clock}
 	chain = &authorizing{next: chain, credentials: credentials}

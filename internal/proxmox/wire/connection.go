@@ -18,7 +18,8 @@ const DefaultPort = "8006"
 // Connection says how to reach a cluster, and as whom.
 type Connection struct {
 	// Endpoint is the node to talk to, "https://host" or "https://host:port".
-	// Plain HTTP is refused, port 8006 is filled in.
+	// Plain HTTP is refused, port 8006 is filled in. It may end in /api2/json, and have
+	// the path of a reverse proxy before that: then the port defaults to 443.
 	Endpoint string
 	// FallbackEndpoints are further nodes of the same cluster, tried in order
 	// while the ones before them cannot be reached.
@@ -50,6 +51,13 @@ type Connection struct {
 	CAFile      string
 	Fingerprint string
 	Insecure    bool
+
+	// Headers are added to each request, for a proxy. Their values reach no log.
+	Headers map[string]string
+	// A client certificate and its key are each given as PEM or as a file. The key may be
+	// in with the certificate.
+	ClientCertificatePEM, ClientCertificateFile string
+	ClientKeyPEM, ClientKeyFile                 string
 
 	// Cluster is the identity that every endpoint must have (see
 	// [ClusterService.Identity]). Empty means not checked: no call is made.
@@ -124,31 +132,52 @@ func (p *Problems) Err() error { return errors.Join(p.list...) }
 
 // endpoints returns the "host:port" of each endpoint, the first one first.
 func (o *Connection) endpoints(p *Problems) []string {
-	hosts := []string{parseEndpoint("Endpoint", o.Endpoint, p)}
+	host, _ := parseEndpoint("Endpoint", o.Endpoint, p)
+	hosts := []string{host}
 	for _, fallback := range o.FallbackEndpoints {
-		hosts = append(hosts, parseEndpoint("FallbackEndpoints", fallback, p))
+		host, _ = parseEndpoint("FallbackEndpoints", fallback, p)
+		hosts = append(hosts, host)
 	}
 	return hosts
 }
 
-func parseEndpoint(field, endpoint string, p *Problems) string {
+// prefixes returns the path before /api2/json of each endpoint, by "host:port".
+func (o *Connection) prefixes(p *Problems) map[string]string {
+	prefixes := map[string]string{}
+	for _, endpoint := range append([]string{o.Endpoint}, o.FallbackEndpoints...) {
+		host, prefix := parseEndpoint("", endpoint, new(Problems)) // endpoints reports those.
+		if other, twice := prefixes[host]; twice && other != prefix {
+			p.Add("FallbackEndpoints", "has "+host+" with another path than an earlier endpoint; endpoints have to differ in host or port")
+		}
+		prefixes[host] = prefix
+	}
+	return prefixes
+}
+
+func parseEndpoint(field, endpoint string, p *Problems) (host, prefix string) {
 	if endpoint == "" {
 		p.Add(field, "is missing")
-		return ""
+		return "", ""
 	}
 	u, err := url.Parse(strings.TrimSpace(endpoint))
 	if err != nil || u.Scheme != "https" {
 		p.Add(field, "must begin with https://, for instance https://pve1.example.com:8006")
-		return ""
+		return "", ""
 	}
+	prefix = strings.TrimRight(strings.TrimSuffix(strings.TrimRight(u.EscapedPath(), "/"), apiPrefix), "/")
 	switch {
 	case u.Hostname() == "":
 		p.Add(field, "names no host")
 	case u.User != nil:
 		p.Add(field, "must not contain credentials")
-	case strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "":
-		p.Add(field, "must end after the host and port, without a path")
+	case u.RawQuery != "" || u.Fragment != "":
+		p.Add(field, "must not have a query or a fragment: remove everything from the ? or # on")
+	case strings.Contains(prefix+"/", "/api2/"):
+		p.Add(field, "must end after the host and port, the path of a reverse proxy, or "+apiPrefix)
 	}
 	port := cmp.Or(u.Port(), DefaultPort)
-	return net.JoinHostPort(u.Hostname(), port)
+	if prefix != "" { // pveproxy itself has none.
+		port = cmp.Or(u.Port(), "443")
+	}
+	return net.JoinHostPort(u.Hostname(), port), prefix
 }

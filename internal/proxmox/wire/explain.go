@@ -48,7 +48,7 @@ func explain(req *http.Request, err error, sent bool) error {
 	if !sent && req.Context().Err() != nil {
 		return fmt.Errorf("%s %s was not sent: %w", req.Method, path, req.Context().Err())
 	}
-	if refused := asTLSError(req.URL.Host, err); refused != nil && !sent {
+	if refused := asTLSError(req.URL.Host, err); refused != nil && (!sent || refusesClient(err)) {
 		return refused
 	}
 	if sent && !isRead(req) {

@@ -152,6 +152,9 @@ func asTLSError(endpoint string, err error) *apierrors.TLSError {
 		verify  *tls.CertificateVerificationError
 	)
 	switch {
+	case refusesClient(err):
+		return explain("the endpoint wants a client certificate, or does not accept this one", clientAlert.FindString(err.Error()),
+			"set client_certificate_file and client_key_file to a certificate that the proxy trusts")
 	case errors.As(err, &pinned):
 		which := "not the one that was pinned"
 		if pinned.several {

@@ -48,6 +48,7 @@ var (
 // net/http, which repeats requests on stale connections, sends none twice.
 type transports struct {
 	pool, read, write *http.Transport
+	proxy             reverseProxy
 	// timeout is answerTimeout, but in tests.
 	timeout time.Duration
 }
@@ -95,7 +96,9 @@ func single(requests int) int { return max(1, requests-pooled(requests)) }
 func (w *transports) RoundTrip(req *http.Request) (*http.Response, error) {
 	ctx, cancel := context.WithCancel(req.Context())
 	defer cancel()
-	resp, err := w.of(req).RoundTrip(req.WithContext(ctx))
+	sent := req.WithContext(ctx)
+	w.proxy.rewrite(sent)
+	resp, err := w.of(req).RoundTrip(sent)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,140 @@
+package wire
+
+import (
+	"crypto/tls"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/textfile"
+)
+
+// reverseProxy is what a proxy in front of the API wants of each request. It is applied
+// below the log, which sees none of it.
+type reverseProxy struct {
+	// prefixes are the paths before /api2/json, escaped, by host and port.
+	prefixes map[string]string
+	headers  http.Header
+}
+
+var (
+	headerName = regexp.MustCompile("^[\\w!#$%&'*+.^`|~-]+$")
+	ownHeaders = []string{"Accept-Encoding", "Connection", "Content-Length", "Content-Type", "Csrfpreventiontoken", "Transfer-Encoding"}
+)
+
+// headers reports what is wrong with the extra headers in p, without their values.
+func (o *Connection) headers(p *Problems) http.Header {
+	headers := http.Header{}
+	for _, given := range slices.Sorted(maps.Keys(o.Headers)) {
+		name, value := http.CanonicalHeaderKey(given), strings.TrimSpace(textfile.Decode(o.Headers[given]))
+		switch {
+		case !headerName.MatchString(name):
+			p.Add("Headers", "has a name that is not valid for an HTTP header; it has no colon and no spaces")
+		case strings.ContainsFunc(value, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }):
+			p.Add("Headers", "has a line break or a control character in the value of "+name)
+		case slices.Contains(ownHeaders, name):
+			p.Add("Headers", "cannot set "+name+", which the provider sets itself")
+		case name == "Authorization" && o.Username == "":
+			p.Add("Headers", "cannot set Authorization, which carries the API token; have the proxy read another header, or log in with a username")
+		case headers[name] != nil:
+			p.Add("Headers", "has "+name+" twice")
+		default:
+			headers.Set(name, value)
+		}
+	}
+	return headers
+}
+
+// rewrite changes a shallow copy of a request.
+func (r reverseProxy) rewrite(req *http.Request) {
+	if prefix := r.prefixes[req.URL.Host]; prefix != "" {
+		target := *req.URL
+		target.RawPath = prefix + target.EscapedPath()
+		target.Path, _ = url.PathUnescape(target.RawPath)
+		req.URL = &target
+	}
+	if len(r.headers) == 0 {
+		return
+	}
+	req.Header = req.Header.Clone()
+	for name := range r.headers {
+		switch value, ticket := r.headers.Get(name), req.Header.Get("Cookie"); {
+		case name == "Host":
+			req.Host = value
+		case name == "Cookie" && ticket != "":
+			req.Header.Set(name, ticket+"; "+value)
+		default:
+			req.Header.Set(name, value)
+		}
+	}
+}
+
+// presentCertificate has the connection present the client certificate, if one is configured,
+// and reports what is wrong with it in p.
+func (o *Connection) presentCertificate(config *tls.Config, p *Problems) {
+	certificate, certificateField := textOrFile("ClientCertificate", o.ClientCertificatePEM, o.ClientCertificateFile, p)
+	key, keyField := textOrFile("ClientKey", o.ClientKeyPEM, o.ClientKeyFile, p)
+	switch {
+	case certificateField == "" && keyField == "":
+		return
+	case certificateField == "":
+		p.Add("ClientCertificateFile", "is missing: a client key is set, but no client certificate")
+		return
+	case keyField == "" && !textfile.HasPrivateKey(certificate):
+		p.Add("ClientKeyFile", "is missing: the client certificate comes without its private key")
+		return
+	case keyField == "":
+		key, keyField = certificate, certificateField
+	}
+	certificate, certificateErr := textfile.Certificates(certificate)
+	if certificateErr != nil {
+		p.Add(certificateField, certificateErr.Error())
+	}
+	key, keyErr := textfile.PrivateKey(key)
+	if keyErr != nil {
+		p.Add(keyField, keyErr.Error())
+	}
+	if certificateErr != nil || keyErr != nil {
+		return
+	}
+	pair, err := tls.X509KeyPair([]byte(certificate), []byte(key))
+	if err != nil {
+		p.Add(keyField, fmt.Sprintf("cannot be used with the client certificate: %v", err))
+		return
+	}
+	// Unlike Certificates it is sent whichever authorities the server names.
+	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
+}
+
+// textOrFile reads an option that has both forms, and names its field; "" where it is not set.
+func textOrFile(option, text, file string, p *Problems) (content, field string) {
+	switch {
+	case file == "" && text == "":
+		return "", ""
+	case file == "":
+		return text, option + "PEM"
+	case text != "":
+		p.Add(option+"File", "give the text or the file that holds it, not both")
+	case strings.Contains(file, "-----BEGIN"):
+		p.Add(option+"File", "must be the name of a file, not its content")
+		return file, option + "File"
+	}
+	raw, err := os.ReadFile(file) //nolint:gosec // The path is the user's own setting.
+	if err != nil {
+		p.Add(option+"File", fmt.Sprintf("cannot read it: %v", err))
+	}
+	return string(raw), option + "File"
+}
+
+// refusesClient reports whether the server ended the handshake for the client's certificate.
+// With TLS 1.3 the client learns that only after it has sent its request.
+func refusesClient(err error) bool {
+	return clientAlert.MatchString(err.Error())
+}
+
+var clientAlert = regexp.MustCompile(`remote error: tls: (certificate required|(bad|expired|revoked|unknown|unsupported) certificate)`)
