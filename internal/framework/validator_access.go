@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	userPattern  = `[^\s:/!]+@[A-Za-z][A-Za-z0-9._-]+`
+	userPattern  = `[^\s:/[:cntrl:]]+@[A-Za-z][A-Za-z0-9._-]+`
 	tokenPattern = `[A-Za-z][A-Za-z0-9._-]+` //nolint:gosec // The form of a name, and no secret.
 	groupPattern = `[A-Za-z0-9._-]+`
 )
@@ -61,8 +61,10 @@ func RoleName() validator.String {
 // Principal accepts whom rights are given to. Of root@pam Proxmox VE keeps none, who has
 // all of them.
 func Principal() validator.String {
-	return matching(`a user ("ann@pve"), one of its tokens ("ann@pve!ci") or a group ("@ops"), and not root@pam, who has all rights`, func(s string) bool {
-		return principal.MatchString(s) && s != "root@pam"
+	return matching(`a user ("ann@pve"), one of its tokens ("ann@pve!ci") or a group ("@ops"), and not root@pam, who has all rights, nor a user whose id begins with @ or has a comma or a semicolon`, func(s string) bool {
+		// PVE splits the principals of an ACL entry at these, and reads a leading @ as a group.
+		isAmbiguous := strings.ContainsAny(s, ",;") || strings.HasPrefix(s, "@") && strings.Count(s, "@") > 1
+		return principal.MatchString(s) && s != "root@pam" && !isAmbiguous
 	})
 }
 
