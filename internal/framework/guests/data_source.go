@@ -65,7 +65,7 @@ func (d *DataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 		},
 		"node":            computed.String("The node that it is on."),
 		"pool":            computed.String("The pool that it is in; null for none."),
-		"status":          computed.String("`running` or `stopped`."),
+		"status":          computed.String("`running` or `stopped`. During a backup it is the state that the guest has afterwards."),
 		"addresses_stale": computed.Bool("Whether the guest did not tell its addresses, so that `addresses` has the configured ones at best."),
 		"devices":         computed.StringMap("All its volumes, drives and network devices by slot, as PVE writes them."),
 	})
@@ -114,12 +114,9 @@ func (d *DataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 	guest := proxmox.Guest{Kind: d.kind.Kind, VMID: listed.VMID, Node: listed.Node}
 	framework.AddWarning(&resp.Diagnostics, fmt.Sprintf("read all of %s %d", d.kind, listed.VMID), errors.Join(r.Err(), readAround(ctx, client, state, guest, true)))
 	d.kind.report(state, config, false)
-	d.kind.reportAddresses(state, config, d.kind.Addresses(ctx, client, config, state, status.Running()), nil, false)
+	d.kind.reportAddresses(state, config, d.kind.Addresses(ctx, client, config, state, status.IsUp()), nil, false)
 	state.Values["vmid"], state.Values["node"] = types.Int64Value(int64(listed.VMID)), types.StringValue(listed.Node)
-	state.Values["status"] = types.StringValue(PowerStopped)
-	if status.Running() {
-		state.Values["status"] = types.StringValue(PowerRunning)
-	}
+	state.Values["status"] = types.StringValue(client.OwnPower(ctx, config, status, ""))
 	if listed.Pool != "" {
 		state.Values["pool"] = types.StringValue(listed.Pool)
 	}

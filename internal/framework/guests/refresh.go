@@ -138,7 +138,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 		adopting, _ := settings.AppliedIn(state)
 		state.Values[settings.AppliedName] = adopting.Value(f.kind.Attached(config.Current)) // It was handed over with them.
 	}
-	addresses := f.kind.Addresses(ctx, f.Client, config, state, f.Look.Status.Running())
+	addresses := f.kind.Addresses(ctx, f.Client, config, state, status != PowerStopped && f.Look.Status.Running())
 	f.kind.reportAddresses(state, config, addresses, f.State.Values["addresses"], false)
 	return state
 }
@@ -161,10 +161,14 @@ func (f *Refresh) readMarker(ctx context.Context, state settings.Document) {
 	}
 }
 
-// power is what the guest's node says. Whether it is paused only a call of its
+// power is the guest's own, whatever a backup does to it. Whether it is paused only a call of its
 // own tells, which is spent where that was asked for.
 func (f *Refresh) power(ctx context.Context) string {
-	if !f.Look.Status.Running() {
+	last := f.State.Text("status")
+	if last != "" && last != PowerStopped {
+		last = PowerRunning
+	}
+	if f.Client.OwnPower(ctx, f.Look.Config, f.Look.Status, last) == PowerStopped {
 		return PowerStopped
 	}
 	if f.State.Text("power") != PowerPaused {
