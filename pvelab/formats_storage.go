@@ -106,7 +106,7 @@ func checkPrune(kept map[string]string) error {
 	}
 	for k, v := range kept {
 		if strings.HasPrefix(k, "keep-") && k != "keep-all" && v != "0" {
-			return errors.New("keep-all cannot be set together with other options")
+			return refusal("keep-all cannot be set together with other options.", "")
 		}
 	}
 	return nil

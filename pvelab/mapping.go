@@ -1,9 +1,9 @@
 package pvelab
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
-	"strings"
 )
 
 // mappingPrivileges each let a mapping be seen.
@@ -11,6 +11,7 @@ var mappingPrivileges = words("Mapping.Modify Mapping.Use Mapping.Audit")
 
 func (l *Lab) routeMappings() {
 	l.handle("GET", "/cluster/mapping", func(*call) (any, error) { return subdirs("name", "dir", "pci", "usb"), nil })
+	l.handle("GET", "/nodes/{node}/hardware/pci", pciList)
 	l.serve(mappingKind("pci", "pci", "hardware", words("description mdev live-migration-capable")))
 	l.serve(mappingKind("usb", "usb", "hardware", words("description")))
 	l.serve(mappingKind("dir", "directory", "directory", words("description")))
@@ -36,13 +37,13 @@ func mappingKind(name, file, what string, optional []string) *objectKind {
 		sees: func(c *call, id string, _ params) bool {
 			return c.canAny("/mapping/"+name+"/"+id, mappingPrivileges...)
 		},
-		listed: func(c *call, _ string, shown map[string]any) {
+		listed: func(c *call, id string, shown map[string]any) {
 			if node := c.params.str("check-node"); node != "" {
 				key := "checks"
 				if name == "usb" {
 					key = "errors"
 				}
-				shown[key] = checksOf(name, node, mappedTo(shown["map"], node))
+				shown[key] = c.lab.checksOf(name, id, node, shown)
 			}
 		},
 	}
@@ -76,9 +77,10 @@ func mappedTo(all any, node string) []map[string]string {
 	return out
 }
 
-// checksOf are what a node says of its entries: the lab's nodes have every directory, and
-// no device.
-func checksOf(kind, node string, entries []map[string]string) []map[string]any {
+// checksOf are what a node says of its entries of a mapping: the lab's nodes have every
+// directory, and no USB device.
+func (l *Lab) checksOf(kind, id, node string, shown map[string]any) []map[string]any {
+	entries := mappedTo(shown["map"], node)
 	out := []map[string]any{}
 	say := func(severity, format string, a ...any) {
 		out = append(out, map[string]any{"severity": severity, "message": fmt.Sprintf(format, a...)})
@@ -89,7 +91,9 @@ func checksOf(kind, node string, entries []map[string]string) []map[string]any {
 	for _, entry := range entries {
 		switch kind {
 		case "pci":
-			say("error", "Invalid configuration: pci device '%s' not found\n", wholeDevice(entry["path"]))
+			if why := cmp.Or(l.nodes[node], &noNode).pciMismatch(id, entry, shown["mdev"] == 1); why != "" {
+				say("error", "Invalid configuration: %s\n", why)
+			}
 		case "usb":
 			say("error", "Invalid configuration: usb device '%s' not found\n", orDefault(entry["path"], entry["id"]))
 		}
@@ -97,11 +101,5 @@ func checksOf(kind, node string, entries []map[string]string) []map[string]any {
 	return out
 }
 
-// wholeDevice is the first function of a PCI device that is named without one.
-func wholeDevice(path string) string {
-	first, _, _ := strings.Cut(path, ";")
-	if strings.Contains(first, ".") {
-		return first
-	}
-	return first + ".0"
-}
+// noNode stands for a node that is not in the cluster.
+var noNode node

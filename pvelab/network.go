@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 )
 
 // interfaces is /etc/network/interfaces: the interfaces in the file's order, in
@@ -12,13 +11,15 @@ import (
 type interfaces struct {
 	order  []string
 	byName map[string]iface
+	// generated is set once PVE has written the file.
+	generated bool
 }
 
 // iface is one interface's keys.
 type iface map[string]any
 
 func (i interfaces) clone() interfaces {
-	out := interfaces{order: slices.Clone(i.order), byName: map[string]iface{}}
+	out := interfaces{order: slices.Clone(i.order), byName: map[string]iface{}, generated: i.generated}
 	for name, f := range i.byName {
 		out.byName[name] = maps.Clone(f)
 	}
@@ -147,35 +148,10 @@ func networkList(c *call) (any, error) {
 	if slices.Contains(words("any_bridge include_sdn vnet"), wanted) {
 		out = append(out, c.vnetInterfaces()...)
 	}
-	if n.changed == nil {
-		return out, nil
+	if changes := n.diff(); changes != "" {
+		return counted{data: out, changes: changes}, nil
 	}
-	return counted{data: out, changes: n.diff()}, nil
-}
-
-// diff stands for the difference between the file and the one that waits: the interfaces
-// that come, go or change, with what changes in them.
-func (n *node) diff() string {
-	var b strings.Builder
-	b.WriteString("--- /etc/network/interfaces\n+++ /etc/network/interfaces.new\n")
-	for _, name := range n.changed.order {
-		was, is := n.network.byName[name], n.changed.byName[name]
-		if was == nil {
-			b.WriteString("+iface " + name + "\n")
-			continue
-		}
-		for _, key := range slices.Sorted(maps.Keys(is)) {
-			if fmt.Sprint(was[key]) != fmt.Sprint(is[key]) {
-				fmt.Fprintf(&b, " iface %s\n-\t%s %v\n+\t%s %v\n", name, key, was[key], key, is[key])
-			}
-		}
-	}
-	for _, name := range n.network.order {
-		if n.changed.byName[name] == nil {
-			b.WriteString("-iface " + name + "\n")
-		}
-	}
-	return b.String()
+	return out, nil
 }
 
 func networkRead(c *call) (any, error) {

@@ -48,29 +48,11 @@ func (i interfaces) gatewaysFree(p params, name string) error {
 	return nil
 }
 
-// joinSwitch plugs a new port of Open vSwitch into its bridge.
-func (i interfaces) joinSwitch(name string, p params) error {
-	if kind := p.str("type"); kind != "OVSIntPort" && kind != "OVSBond" {
-		return nil
-	}
-	to := p.str("ovs_bridge")
-	bridge, text := i.byName[to], ""
-	switch {
-	case to == "":
-		text = "parameter is required"
-	case bridge == nil:
-		text = "bridge '" + to + "' does not exist"
-	case bridge["type"] != "OVSBridge":
-		text = "interface '" + to + "' is no OVS bridge"
-	default:
-		bridge["ovs_ports"] = strings.TrimSpace(bridge.text("ovs_ports") + " " + name)
-		return nil
-	}
-	return badParams(map[string]string{"ovs_bridge": text})
-}
-
 // check refuses what cannot be written into the file.
 func (i interfaces) check(l *Lab) error {
+	if err := i.wireSwitches(); err != nil {
+		return err
+	}
 	for _, name := range i.order {
 		f := i.byName[name]
 		for _, slave := range f.list("ovs_bonds") {
@@ -243,14 +225,10 @@ func (f iface) settle(name string) {
 		} else if m := vlanNameRE.FindStringSubmatch(name); m != nil {
 			f["vlan-id"] = m[1]
 		}
-	case "OVSBridge", "OVSIntPort", "OVSBond", "OVSPort":
+	case "OVSBridge":
 		f["ovs_type"] = f["type"]
-		if f["type"] != "OVSBridge" {
-			f["autostart"] = 1 // With their bridge.
-		}
-		if f["type"] == "OVSBond" {
-			usual("bond_mode", "active-backup")
-		}
+	case "OVSIntPort", "OVSBond", "OVSPort":
+		f.settleOVSPort(name)
 	}
 }
 

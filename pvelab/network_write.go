@@ -16,6 +16,9 @@ func networkCreate(c *call) (any, error) {
 	if file.byName[name] != nil {
 		return nil, badParams(map[string]string{"iface": "interface already exists"})
 	}
+	if n.lacksOVS && strings.HasPrefix(c.params.str("type"), "OVS") {
+		return nil, fail("Open VSwitch is not installed (need package 'openvswitch-switch')")
+	}
 	if err := file.joinSwitch(name, c.params); err != nil {
 		return nil, err
 	}
@@ -78,6 +81,7 @@ func (n *node) keep(l *Lab, file interfaces, created string) error {
 		return err
 	}
 	file.settle(created)
+	file.generated = true
 	n.changed = &file
 	return nil
 }
@@ -120,18 +124,34 @@ func (f iface) address(p params) {
 // apply sets a key as it reads back from the file.
 func (f iface) apply(k, v string) {
 	switch k {
-	case "autostart", "bridge_vlan_aware":
+	case "autostart":
 		delete(f, k)
 		if v == "1" {
 			f[k] = 1
 		}
+	case "bridge_vlan_aware":
+		f[k] = 1 // PVE asks whether it is defined, so that 0 turns it on.
 	case "comments", "comments6":
-		f[k] = strings.TrimSuffix(v, "\n") + "\n"
+		if f[k] = storedComments(v); f[k] == "" {
+			delete(f, k)
+		}
 	case "bridge_vids", "slaves", "bridge_ports":
 		f[k] = strings.Join(splitList(v), " ")
 	default:
 		f[k] = v
 	}
+}
+
+// storedComments are comments as they read back: each line without the blanks at its end.
+func storedComments(sent string) string {
+	if sent == "0" {
+		return ""
+	}
+	var b strings.Builder
+	for line := range strings.Lines(strings.TrimRight(sent, "\n")) {
+		b.WriteString(strings.TrimRight(line, " \t\r\n") + "\n")
+	}
+	return b.String()
 }
 
 func networkDelete(c *call) (any, error) {

@@ -23,6 +23,12 @@ type node struct {
 	former interfaces
 	// active are the interfaces that are up.
 	active map[string]bool
+	// lacksOVS is set where Open vSwitch is not installed.
+	lacksOVS bool
+	// links are the addresses of the node's corosync links after the first, which is its ip.
+	links []string
+	// addedPCI are the PCI devices beside those that every node has.
+	addedPCI []PCIDevice
 	// certificate is the node's own one, nil where there is none.
 	certificate *customCertificate
 	// repositories are the node's package sources.

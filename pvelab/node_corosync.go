@@ -61,7 +61,20 @@ func corosyncNodes(c *call) (any, error) {
 	}
 	for _, name := range sortedKeys(c.lab.nodes) {
 		n := c.lab.nodes[name]
-		out = append(out, map[string]any{"node": name, "name": name, "nodeid": strconv.Itoa(n.id), "quorum_votes": "1", "ring0_addr": n.ip})
+		entry := map[string]any{"node": name, "name": name, "nodeid": strconv.Itoa(n.id), "quorum_votes": "1", "ring0_addr": n.ip}
+		for i, address := range n.links {
+			entry["ring"+strconv.Itoa(i+1)+"_addr"] = address
+		}
+		out = append(out, entry)
 	}
 	return out, nil
+}
+
+// AddCorosyncLink gives a node one more corosync link, at an address or a host name.
+// /cluster/config/nodes lists it.
+func (f *Faults) AddCorosyncLink(name, address string) error {
+	return f.withNode(name, func(_ *Lab, n *node) error {
+		n.links = append(n.links, address)
+		return nil
+	})
 }

@@ -103,6 +103,7 @@ func fromPerl(perl string) string {
 		return "(?:"
 	})
 	perl = strings.ReplaceAll(perl, `\0`, `\x00`)
+	perl = strings.ReplaceAll(perl, `\w\d\s]`, `\pL\w\s]`) // Perl's \w has all letters: the alias of a vnet shows it.
 	perl = openRangeRE.ReplaceAllString(perl, "{0,$1}")
 	return longRangeRE.ReplaceAllString(perl, "*")
 }

@@ -22,6 +22,7 @@ const (
 	vnetsFile       = "sdn/vnets.cfg"
 	subnetsFile     = "sdn/subnets.cfg"
 	controllersFile = "sdn/controllers.cfg"
+	dnsFile         = "sdn/dns.cfg"
 )
 
 var sdnFiles = []string{zonesFile, vnetsFile, subnetsFile, controllersFile}
@@ -33,6 +34,7 @@ func (l *Lab) routeSDN() {
 	l.serve(sdnVnets())
 	l.serve(sdnSubnets())
 	l.serve(l.sdnControllers())
+	l.serve(sdnDNS())
 	l.routeNodeSDN()
 }
 
@@ -94,10 +96,30 @@ func (l *Lab) sdnControllers() *objectKind {
 	if !l.has(sdnFabrics) {
 		k.types["evpn"] = properties{required: words("asn peers")}
 	}
+	k.check = checkController
 	k.used = func(c *call, id string) error {
 		return c.sdnUse(zonesFile, "controller", id, "controller %s is used by %s", "Network/SDN/Controllers/EvpnPlugin.pm", lineControllerUsed)
 	}
 	k.sees = func(c *call, id string, _ params) bool { return c.canAny("/sdn/controllers/"+id, sdnPrivileges...) }
+	return k
+}
+
+// checkController refuses a second EVPN controller.
+func checkController(c *call, id string, conf params) error {
+	for other, each := range c.lab.objectFile(controllersFile).byID {
+		if other != id && conf["type"] == "evpn" && each["type"] == "evpn" {
+			return fail("only 1 global evpn controller can be defined")
+		}
+	}
+	return nil
+}
+
+// sdnDNS are the DNS servers that zones name. The lab reaches none of them.
+func sdnDNS() *objectKind {
+	k := sdnKind("dns", "dns", dnsFile)
+	k.types = map[string]properties{"powerdns": {required: words("url key"), optional: words("ttl reversemaskv6 fingerprint")}}
+	k.view = nil
+	k.sees = func(c *call, id string, _ params) bool { return c.canAny("/sdn/dns/"+id, sdnPrivileges...) }
 	return k
 }
 
@@ -112,7 +134,29 @@ func (c *call) sdnUse(file, key, id, text, module string, at perlLine) error {
 	return nil
 }
 
-func checkZone(c *call, _ string, conf params) error {
+// checkZoneServices refuses another IPAM for a zone with subnets, and DNS settings without
+// their server. It is the call that has to name the server, whatever the zone has.
+func checkZoneServices(c *call, id string, conf params) error {
+	if old := c.lab.objectFile(zonesFile).byID[id]; old != nil && old.str("ipam") != conf.str("ipam") {
+		if slices.ContainsFunc(c.lab.objectFile(subnetsFile).order, func(subnet string) bool { return strings.HasPrefix(subnet, id+"-") }) {
+			return badParams(map[string]string{"ipam": "can't change ipam if a subnet is already defined in this zone"})
+		}
+	}
+	for _, key := range words("dns reversedns") {
+		if server := c.params.str(key); server != "" && c.lab.objectFile(dnsFile).byID[server] == nil {
+			return badParams(map[string]string{key: server + " don't exist"})
+		}
+	}
+	if c.params.str("dnszone") != "" && c.params.str("dns") == "" {
+		return badParams(map[string]string{"dnszone": "missing dns server"})
+	}
+	return nil
+}
+
+func checkZone(c *call, id string, conf params) error {
+	if err := checkZoneServices(c, id, conf); err != nil {
+		return err
+	}
 	for _, k := range []string{"nodes", "exitnodes"} {
 		if conf.has(k) {
 			conf[k] = strings.Join(slices.Sorted(slices.Values(conf.list(k))), ",")
@@ -127,6 +171,11 @@ func checkZone(c *call, _ string, conf params) error {
 	case "evpn":
 		if c.lab.objectFile(controllersFile).byID[conf.str("controller")] == nil {
 			return fail("controller %s don't exist%s", conf["controller"], c.lab.perlLine("Network/SDN/Zones/EvpnPlugin.pm", lineNoController))
+		}
+		for other, each := range c.lab.objectFile(zonesFile).byID {
+			if other != id && each.str("vrf-vxlan") == conf.str("vrf-vxlan") {
+				return fail("vrf-vxlan %s is already declared in %s", conf["vrf-vxlan"], other)
+			}
 		}
 		if !conf.has("mac") {
 			conf["mac"] = randomMAC()

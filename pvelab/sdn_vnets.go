@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
+	"unicode"
 )
 
 func sdnVnets() *objectKind {
@@ -18,11 +20,8 @@ func sdnVnets() *objectKind {
 	}
 	k.check = checkVnet
 	k.used = func(c *call, id string) error {
-		subnets := c.lab.objectFile(subnetsFile)
-		for _, subnet := range subnets.order {
-			if subnets.byID[subnet]["vnet"] == id {
-				return badParams(map[string]string{"vnet": "Can't delete vnet if subnets exists"})
-			}
+		if c.hasSubnets(id) {
+			return badParams(map[string]string{"vnet": "Can't delete vnet if subnets exists"})
 		}
 		return nil
 	}
@@ -47,8 +46,34 @@ func (c *call) mayUseVnet() error {
 	return c.requireAny("/sdn/zones/"+vnet.str("zone")+"/"+id, privs...)
 }
 
-// checkVnet is what the zone's type demands of a vnet's tag.
+func (c *call) hasSubnets(vnet string) bool {
+	subnets := c.lab.objectFile(subnetsFile)
+	return slices.ContainsFunc(subnets.order, func(subnet string) bool { return subnets.byID[subnet]["vnet"] == vnet })
+}
+
+// checkVnet refuses what the zone or the subnets of a vnet do not go with. An alias with
+// letters outside ASCII is accepted, and dropped when the file is read again.
 func checkVnet(c *call, id string, conf params) error {
+	if old := c.lab.objectFile(vnetsFile).byID[id]; c.hasSubnets(id) && old.str("zone") != conf.str("zone") {
+		return badParams(map[string]string{"zone": "can't change zone if subnets exist"})
+	}
+	if err := checkVnetTag(c, id, conf); err != nil {
+		return err
+	}
+	if conf.boolean("vlanaware") && c.lab.objectFile(zonesFile).byID[conf.str("zone")]["type"] == "evpn" {
+		return badParams(map[string]string{"vlan-aware": "vlan-aware option can't be enabled with evpn"})
+	}
+	if conf.boolean("vlanaware") && c.hasSubnets(id) {
+		return badParams(map[string]string{"vlanaware": "vlanaware vnet is not compatible with subnets"})
+	}
+	if strings.ContainsFunc(conf.str("alias"), func(r rune) bool { return r > unicode.MaxASCII }) {
+		delete(conf, "alias")
+	}
+	return nil
+}
+
+// checkVnetTag is what the zone's type demands of a vnet's tag.
+func checkVnetTag(c *call, id string, conf params) error {
 	zone := c.lab.objectFile(zonesFile).byID[conf.str("zone")]
 	if zone == nil {
 		return fail("cannot lookup undefined type!%s", c.lab.perlLine("API2/Network/SDN/Vnets.pm", lineNoZone))
@@ -121,6 +146,32 @@ func checkSubnet(c *call, id string, conf params) error {
 	gateway, bad := netip.ParseAddr(conf.str("gateway"))
 	if err == nil && bad == nil && !prefix.Contains(gateway) && prefix.Bits() != 32 {
 		return badParams(map[string]string{"gateway": fmt.Sprintf("%s is not in subnet %s", gateway, cidr)})
+	}
+	return checkDHCPRanges(prefix, conf)
+}
+
+// checkDHCPRanges refuses ranges that run backwards, leave the subnet or overlap.
+func checkDHCPRanges(subnet netip.Prefix, conf params) error {
+	var earlier [][2]netip.Addr
+	ranges, _ := conf["dhcp-range"].([]string)
+	for _, each := range ranges {
+		first, _ := netip.ParseAddr(parsePairs(each)["start-address"])
+		last, _ := netip.ParseAddr(parsePairs(each)["end-address"])
+		var text string
+		switch {
+		case last.Less(first):
+			text = fmt.Sprintf("start-address %s must be smaller than end-address %s", first, last)
+		case !subnet.Contains(first):
+			text = fmt.Sprintf("start-address %s is not in subnet %s", first, subnet)
+		case !subnet.Contains(last):
+			text = fmt.Sprintf("end-address %s is not in subnet %s", last, subnet)
+		case slices.ContainsFunc(earlier, func(other [2]netip.Addr) bool { return !last.Less(other[0]) && !other[1].Less(first) }):
+			text = "dhcp ranges must not overlap"
+		default:
+			earlier = append(earlier, [2]netip.Addr{first, last})
+			continue
+		}
+		return badParams(map[string]string{"dhcp-range": text})
 	}
 	return nil
 }

@@ -93,9 +93,28 @@ func storageCreate(c *call) (any, error) {
 	if err != nil {
 		return nil, prefixed("create storage failed", err)
 	}
+	if err := c.lab.checkNewStorage(kind, given); err != nil {
+		return nil, prefixed("create storage failed", err)
+	}
 	s := c.lab.addStorage(id, kind, 256<<30, map[string]string{})
 	s.set(given)
 	return s.changed(answer), nil
+}
+
+// checkNewStorage refuses what fails when the plugin adds and activates a storage.
+func (l *Lab) checkNewStorage(kind string, given params) error {
+	base, _, _ := strings.Cut(given.str("base"), ":")
+	switch {
+	case given.has("path") && given.str("content") == "none" && !given.has("disable"):
+		return fail("unknown vtype 'none'")
+	case base != "" && l.storages[base] == nil:
+		return fail("base storage ID '%s' does not exist", base)
+	case base != "" && l.storages[base].kind != "iscsi":
+		return fail("unsupported base type '%s'", l.storages[base].kind)
+	case kind == "esxi" && !given.has("password"):
+		return fail("missing password")
+	}
+	return nil
 }
 
 // givenStorage are the properties that a call sets.
@@ -159,7 +178,7 @@ func (k storageKind) checkContent(given params) error {
 	if len(list) == 0 && !slices.Contains(k.contents, "none") {
 		return fail("storage does not support content type 'none'")
 	}
-	given["content"] = strings.Join(list, ",")
+	given["content"] = orDefault(strings.Join(list, ","), "none")
 	return nil
 }
 

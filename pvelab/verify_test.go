@@ -179,7 +179,7 @@ func TestNamedFormats(t *testing.T) {
 		{"pve-userid", "x", "user name 'x' is too short"},
 		{"pve-vlan-id-or-range-list", "2-4094 7", ""},
 		{"pve-vlan-id-or-range-list", "9-3", "VLAN range must go from lower to higher tag '9-3'"},
-		{"prune-backups", "keep-all=1,keep-last=2", "keep-all cannot be set together with other options"},
+		{"prune-backups", "keep-all=1,keep-last=2", "keep-all cannot be set together with other options."},
 		{"urlencoded", "ssh-ed25519 x", "invalid urlencoded string: ssh-ed25519 x"},
 		{"pve-replication-job-id", "99-0", "invalid replication job id '99-0' (guest IDs < 100 are reserved)"},
 	} {

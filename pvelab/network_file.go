@@ -1,0 +1,163 @@
+package pvelab
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// fileHeader stands for the comment that PVE puts at the top of a file that it has written.
+var fileHeader = []string{"# network interface settings", "# This file is generated.", ""}
+
+// lines is the text of /etc/network/interfaces.
+func (i interfaces) lines() []string {
+	var out []string
+	if i.generated {
+		out = append(out, fileHeader...)
+	}
+	out = append(out, "auto lo", "iface lo inet loopback", "")
+	for _, name := range i.order {
+		out = append(out, i.byName[name].stanzas(name)...)
+	}
+	return out
+}
+
+// stanzas are the lines of an interface: a stanza for each address family. The first one has
+// the options and the comments.
+func (f iface) stanzas(name string) []string {
+	var out []string
+	if f["autostart"] == 1 {
+		out = append(out, "auto "+name)
+	}
+	families, _ := f["families"].([]string)
+	if families == nil {
+		families = []string{"inet"}
+	}
+	for n, family := range families {
+		suffix := strings.TrimPrefix(family, "inet")
+		out = append(out, fmt.Sprintf("iface %s %s %s", name, family, orDefault(f.text("method"+suffix), "manual")))
+		if address := f.text("address" + suffix); address != "" {
+			out = append(out, "\taddress "+address+"/"+f.text("netmask"+suffix))
+		}
+		if gateway := f.text("gateway" + suffix); gateway != "" {
+			out = append(out, "\tgateway "+gateway)
+		}
+		if n == 0 {
+			out = append(out, f.options(name)...)
+			for comment := range strings.Lines(f.text("comments")) {
+				out = append(out, "#"+strings.TrimSuffix(comment, "\n"))
+			}
+		}
+		out = append(out, "")
+	}
+	return out
+}
+
+// options are the option lines of an interface, in PVE's order.
+func (f iface) options(name string) []string {
+	var out []string
+	add := func(option, value string) {
+		if value != "" {
+			out = append(out, "\t"+option+" "+value)
+		}
+	}
+	switch {
+	case f["ovs_type"] != nil:
+		for _, key := range words("ovs_bonds ovs_type ovs_bridge ovs_ports") {
+			add(key, f.text(key))
+		}
+		add("ovs_mtu", f.text("mtu"))
+		add("ovs_options", f.writtenOVSOptions())
+		return out
+	case f["type"] == "bridge":
+		add("bridge-ports", orDefault(f.text("bridge_ports"), "none"))
+		add("bridge-stp", f.text("bridge_stp"))
+		add("bridge-fd", f.text("bridge_fd"))
+		if f["bridge_vlan_aware"] != nil {
+			add("bridge-vlan-aware", "yes")
+			add("bridge-vids", f.text("bridge_vids"))
+		}
+	case f["slaves"] != nil:
+		add("bond-slaves", orDefault(f.text("slaves"), "none"))
+		for _, key := range words("bond_miimon bond_mode bond_xmit_hash_policy bond-primary") {
+			add(strings.ReplaceAll(key, "_", "-"), f.text(key))
+		}
+	}
+	add("mtu", f.text("mtu"))
+	if !strings.Contains(name, ".") { // A name with a dot says both.
+		if !vlanNameRE.MatchString(name) {
+			add("vlan-id", f.text("vlan-id"))
+		}
+		add("vlan-raw-device", f.text("vlan-raw-device"))
+	}
+	return out
+}
+
+// diffContext is how many unchanged lines surround a change.
+const diffContext = 3
+
+// diff is the unified diff between the file and the one that waits, "" where they are equal.
+func (n *node) diff() string {
+	if n.changed == nil {
+		return ""
+	}
+	script := editScript(n.network.lines(), n.changed.lines())
+	var b strings.Builder
+	for end := 0; ; {
+		next := slices.IndexFunc(script[end:], isEdit)
+		if next < 0 {
+			break
+		}
+		start, last := max(end+next-diffContext, 0), end+next
+		for at := last; at < len(script) && at <= last+2*diffContext+1; at++ {
+			if isEdit(script[at]) {
+				last = at
+			}
+		}
+		end = min(last+diffContext+1, len(script))
+		before, hunk := script[:start], script[start:end]
+		fmt.Fprintf(&b, "@@ -%d,%d +%d,%d @@\n%s\n", countBut(before, "+")+1, countBut(hunk, "+"), countBut(before, "-")+1, countBut(hunk, "-"), strings.Join(hunk, "\n"))
+	}
+	if b.Len() == 0 {
+		return ""
+	}
+	return "--- /etc/network/interfaces\n+++ /etc/network/interfaces.new\n" + b.String()
+}
+
+func isEdit(line string) bool { return line[0] != ' ' }
+
+// countBut counts the lines of an edit script that do not have a mark.
+func countBut(script []string, mark string) (count int) {
+	for _, line := range script {
+		count += boolInt(!strings.HasPrefix(line, mark))
+	}
+	return count
+}
+
+// editScript marks each line of two texts with " ", "-" or "+", by their longest common
+// subsequence.
+func editScript(was, is []string) []string {
+	common := make([][]int, len(was)+1)
+	for a := range common {
+		common[a] = make([]int, len(is)+1)
+	}
+	for a := len(was) - 1; a >= 0; a-- {
+		for b := len(is) - 1; b >= 0; b-- {
+			if common[a][b] = max(common[a+1][b], common[a][b+1]); was[a] == is[b] {
+				common[a][b] = common[a+1][b+1] + 1
+			}
+		}
+	}
+	var script []string
+	for a, b := 0, 0; a < len(was) || b < len(is); {
+		switch {
+		case a < len(was) && b < len(is) && was[a] == is[b]:
+			script, a, b = append(script, " "+was[a]), a+1, b+1
+		case b == len(is) || a < len(was) && common[a+1][b] >= common[a][b+1]:
+			script, a = append(script, "-"+was[a]), a+1
+		default:
+			script, b = append(script, "+"+is[b]), b+1
+		}
+	}
+	return script
+}

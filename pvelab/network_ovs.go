@@ -1,0 +1,121 @@
+package pvelab
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// RemoveOpenVSwitch makes a node one without the package openvswitch-switch, as after a
+// default installation: it refuses to create interfaces of Open vSwitch.
+func (f *Faults) RemoveOpenVSwitch(name string) error {
+	return f.withNode(name, func(_ *Lab, n *node) error {
+		n.lacksOVS = true
+		return nil
+	})
+}
+
+// joinSwitch plugs a new port of Open vSwitch into its bridge.
+func (i interfaces) joinSwitch(name string, p params) error {
+	if kind := p.str("type"); kind != "OVSIntPort" && kind != "OVSBond" {
+		return nil
+	}
+	to := p.str("ovs_bridge")
+	bridge, text := i.byName[to], ""
+	switch {
+	case to == "":
+		text = "parameter is required"
+	case bridge == nil:
+		text = "bridge '" + to + "' does not exist"
+	case bridge["type"] != "OVSBridge":
+		text = "interface '" + to + "' is no OVS bridge"
+	default:
+		bridge["ovs_ports"] = strings.TrimSpace(bridge.text("ovs_ports") + " " + name)
+		return nil
+	}
+	return badParams(map[string]string{"ovs_bridge": text})
+}
+
+func isOVSPort(kind any) bool { return kind == "OVSPort" || kind == "OVSIntPort" || kind == "OVSBond" }
+
+// physicalRE are the names that PVE takes for those of network cards.
+var physicalRE = regexp.MustCompile(`^(eth\d+|en[^:.]+|ib[^:.]+|(nic|if)\d+)$`)
+
+// wireSwitches does what PVE's writer does for Open vSwitch: a port that no bridge lists
+// becomes a plain interface without any settings, and a network card that one lists its port.
+func (i interfaces) wireSwitches() error {
+	for _, name := range i.order {
+		if !isOVSPort(i.byName[name]["type"]) || i.portOf(name, name) != "" {
+			continue
+		}
+		switch i.byName[name] = (iface{"type": "unknown"}); {
+		case physicalRE.MatchString(name):
+			i.byName[name]["type"] = "eth"
+		case bondRE.MatchString(name):
+			i.byName[name]["type"] = "bond"
+		}
+	}
+	for _, name := range i.order {
+		for _, each := range i.byName[name].list("ovs_ports") {
+			switch port := i.byName[each]; {
+			case port == nil:
+				return fail("OVS bridge '%s' - unable to find port '%s'", name, each)
+			case port["type"] == "eth":
+				port["type"], port["ovs_bridge"] = "OVSPort", name
+			case isOVSPort(port["type"]):
+				port["ovs_bridge"] = name
+			default:
+				return fail("interface '%s' is not defined as OVS port/bond", each)
+			}
+			if err := i.checkMTU(name, each); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// settleOVSPort makes a port or a bond what PVE reads back. PVE parses the options into a hash:
+// words without "=" are lost, and the order is not kept. The lab reverses the sorted one.
+func (f iface) settleOVSPort(name string) {
+	f["ovs_type"], f["autostart"] = f["type"], 1
+	options := map[string]string{}
+	for _, word := range strings.Fields(f.text("ovs_options")) {
+		if key, _, ok := strings.Cut(word, "="); ok && key != "" {
+			options[key] = word
+		}
+	}
+	if tag := options["tag"]; tag != "" && f["ovs_tag"] == nil {
+		f["ovs_tag"] = strings.TrimPrefix(tag, "tag=")
+	}
+	delete(options, "tag")
+	if f["type"] == "OVSBond" {
+		f["bond_mode"] = orDefault(f.text("bond_mode"), "active-backup")
+		delete(options, "bond_mode")
+		delete(options, "lacp")
+	}
+	var kept []string
+	for _, key := range slices.Backward(sortedKeys(options)) {
+		kept = append(kept, options[key])
+	}
+	if f["ovs_options"] = strings.Join(kept, " "); kept == nil {
+		delete(f, "ovs_options")
+	}
+	if (f["type"] == "OVSBond") != bondRE.MatchString(name) || f["type"] == "OVSIntPort" && physicalRE.MatchString(name) {
+		f["type"] = "unknown" // PVE tells the types by their names.
+	}
+}
+
+// writtenOVSOptions is the line ovs_options, which also has the tag and the mode of a bond.
+func (f iface) writtenOVSOptions() string {
+	options := strings.Fields(f.text("ovs_options"))
+	if tag := f.text("ovs_tag"); tag != "" {
+		options = append(options, "tag="+tag)
+	}
+	if mode, lacp := strings.CutPrefix(f.text("bond_mode"), "lacp-"); lacp {
+		options = append(options, "lacp=active", "bond_mode="+mode)
+	} else if mode != "" {
+		options = append(options, "bond_mode="+mode)
+	}
+	return strings.Join(options, " ")
+}
