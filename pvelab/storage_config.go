@@ -130,10 +130,18 @@ func givenStorage(p params) params {
 func (s *storage) set(given params) {
 	for name := range given {
 		s.config[name] = given.str(name)
+		if slices.Contains(secretProperties, name) {
+			s.config[name] = "1" // It is in a file of its own.
+		}
 	}
 	if s.config["nodes"] == "" {
 		delete(s.config, "nodes")
 	}
+	var file []map[string]string
+	for _, each := range s.lab.storages {
+		file = append(file, each.config)
+	}
+	rawTexts.settle(s.config, file)
 	s.refresh()
 }
 
@@ -151,6 +159,13 @@ var storagePathRE = regexp.MustCompile(`^/[-/a-zA-Z0-9_.@]+$`)
 // check is the plugin's check of properties at creation or change.
 func (k storageKind) check(given params, create bool) error {
 	if err := k.properties.check(given, create); err != nil {
+		return err
+	}
+	inFile := maps.Clone(given)
+	maps.DeleteFunc(inFile, func(name string, _ any) bool {
+		return slices.Contains(secretProperties, name) || name == "encryption-key" || name == "master-pubkey"
+	})
+	if err := inFile.lineFeeds(); err != nil {
 		return err
 	}
 	if err := k.checkContent(given); err != nil || !given.has("path") {
