@@ -1,9 +1,11 @@
+# No VM starts with a device unless id, subsystem_id and iommu_group are exactly its own.
+# `pvesh get /nodes/pve1/hardware/pci` shows them, and the plan names those that differ.
 resource "proxmox_pci_mapping" "gpu" {
   name    = "gpu"
   comment = "For rendering"
 
   devices = [
-    { node = "pve1", path = "0000:01:00.0", id = "10de:2204" },
-    { node = "pve2", path = "0000:41:00.0", id = "10de:2204" },
+    { node = "pve1", path = "0000:01:00.0", id = "10de:2204", subsystem_id = "10de:1454", iommu_group = 14 },
+    { node = "pve2", path = "0000:41:00.0", id = "10de:2204", subsystem_id = "10de:1454", iommu_group = 27 },
   ]
 }

@@ -30,3 +30,24 @@ resource "proxmox_storage" "backups" {
     password_wo = var.backup_secret
   }
 }
+
+# Shared LVM on an iSCSI LUN. With the content "none" no guest can take the LUN itself.
+resource "proxmox_storage" "san" {
+  name    = "san"
+  content = ["none"]
+
+  iscsi = {
+    portal = "192.0.2.9"
+    target = "iqn.2003-01.org.example:disks"
+  }
+}
+
+resource "proxmox_storage" "san_disks" {
+  name   = "san-disks"
+  shared = true
+
+  lvm = {
+    volume_group = "san"
+    base         = "${proxmox_storage.san.name}:0.0.1.scsi-36001405a1b2c3d4e"
+  }
+}

@@ -31,9 +31,11 @@ var certificate = objects.Kind{
 	Name: "certificate", Noun: "certificate of node", ID: "{node}",
 	Doc: "The certificate that a node shows to browsers and API clients instead of the one that the cluster signs: uploaded, or ordered by ACME. " +
 		"Without it the node goes back to that. Its API restarts with each change. " +
-		"A provider that reaches this very node with `tls_fingerprint` has to know the new certificate from then on.",
+		"If this node is the provider's endpoint, the provider has to trust the new certificate, and after a destroy the cluster's again: " +
+		"`ca_file` and `ca_pem` replace the system's authorities, and `tls_fingerprint` pins certificates. The plan warns where these settings do not cover what comes.",
 	List: certificatesPath, Item: certificatesPath, Uses: map[string]string{"node": "node"}, Types: []string{"uploaded", "acme"},
 	Calls: &objects.Calls{Read: readCertificates, Write: writeCertificate, Delete: deleteCertificate}, Check: checkCertificate, Tasks: []string{"acmenewcert"},
+	Reconcile: reconcileCertificate, Deletion: objects.Deletion{Warn: warnOfFallback},
 	Settings: settings.Group{
 		Settings: []settings.Setting{
 			nodeSetting,
@@ -58,11 +60,11 @@ var certificate = objects.Kind{
 				Name: "acme", Doc: "A certificate that the node orders by ACME, and renews by itself before it ends.",
 				Settings: []settings.Setting{
 					{
-						Name: "account", Key: "account", Place: settings.Whole{}, Form: settings.Text{}, Absent: types.StringValue("default"),
+						Name: "account", Key: "account", Place: settings.Whole{}, Form: settings.Text{Formats: []settings.Format{configName}}, Absent: types.StringValue("default"),
 						Doc: "The ACME account that orders it. Default: `default`.",
 					},
 					{
-						Name: "domains", Key: "domains", Place: settings.Whole{}, Source: settings.Required, Form: settings.Items{Of: &certificateDomain},
+						Name: "domains", Key: "domains", Place: settings.Whole{}, Source: settings.Required, Form: settings.Items{Of: &certificateDomain, Validators: atLeastOne},
 						Doc: "The domains that it is for, six at most.",
 					},
 				},
@@ -76,9 +78,12 @@ var certificateAlone = framework.NoPrivateKey("Give the certificates alone here,
 	"A file with both can be given as private_key_wo.")
 
 var certificateDomain = settings.Group{Settings: []settings.Setting{
-	{Name: "domain", Place: settings.Prop{Name: "domain", Bare: true}, Source: settings.Required, Form: settings.Text{Fold: strings.ToLower}, Doc: "The domain."},
-	{Name: "plugin", Place: settings.Prop{Name: "plugin"}, Form: settings.Text{}, Doc: "The `proxmox_acme_plugin` that proves it. Default: a web server on port 80 of the node."},
-	{Name: "alias", Place: settings.Prop{Name: "alias"}, Form: settings.Text{}, Doc: "Another domain, in whose DNS it is proven."},
+	checked(settings.Setting{
+		Name: "domain", Place: settings.Prop{Name: "domain", Bare: true}, Source: settings.Required, Form: settings.Text{Fold: strings.ToLower, Validators: []validator.String{notBlank}},
+		Doc: "The domain. Proxmox VE orders no wildcards.",
+	}, settings.Matching(`[a-zA-Z0-9][\w-]*(\.[a-zA-Z0-9][\w-]*)+`, "a domain with a dot, in ASCII and without a wildcard")),
+	checked(optional("plugin", "plugin", "The `proxmox_acme_plugin` that proves it. Defaults to a web server on port 80 of the node."), configName),
+	checked(optional("alias", "alias", "Another domain, in whose DNS it is proven."), settings.Matching(`\w[\w-]*(\.\w[\w-]*)+`, "a domain with a dot, in ASCII")),
 }}
 
 const (
@@ -124,6 +129,7 @@ func checkCertificate(ctx context.Context, c *objects.Change) {
 	if len(domains.Elements()) > mostDomains {
 		c.Diags.AddAttributeError(path.Root("acme").AtName("domains"), "Too many domains", fmt.Sprintf("Proxmox VE takes %d.", mostDomains))
 	}
+	warnOfOrder(ctx, c)
 	uploaded := settings.Fields(c.Plan.Values["uploaded"])
 	if uploaded == nil || uploaded["certificate"] != nil && uploaded["certificate"].IsUnknown() {
 		return
@@ -135,21 +141,11 @@ func checkCertificate(ctx context.Context, c *objects.Change) {
 		return
 	}
 	block, _ := pem.Decode([]byte(chain))
-	parsed, err := x509.ParseCertificate(block.Bytes)
-	if err != nil {
+	if _, err := x509.ParseCertificate(block.Bytes); err != nil {
 		c.Diags.AddAttributeError(at, "Not a certificate", "The first block of its PEM cannot be read: "+err.Error()+".")
 		return
 	}
-	status, err := c.Client.Cluster.Status(ctx)
-	if err != nil {
-		return // Who may not see which node answers is not warned.
-	}
-	answers := slices.ContainsFunc(status.Nodes, func(n proxmox.ClusterNode) bool { return n.Local && n.Name == c.Plan.Text("node") })
-	if name := c.Client.EndpointName(); answers && parsed.VerifyHostname(name) != nil {
-		c.Diags.AddAttributeWarning(at, "The provider may not reach the node any more", fmt.Sprintf(
-			"It reaches %s as %s, which the certificate does not name. Once the node has it, take a name that it has as endpoint, or pin it with tls_fingerprint = %q.",
-			c.Plan.Text("node"), name, fingerprintOf(settings.TextOf(uploaded["certificate"]))))
-	}
+	warnOfUntrusted(ctx, c, c.Plan.Text("node"), "this certificate", chain)
 }
 
 func readCertificates(ctx context.Context, client *proxmox.Client, names map[string]string, _ bool) ([]proxmox.Object, error) {
@@ -165,12 +161,33 @@ func readCertificates(ctx context.Context, client *proxmox.Client, names map[str
 			return nil, err // Who may not read it has certificates uploaded.
 		}
 		found := proxmox.Object{"type": "uploaded", "fingerprint": files[i]["fingerprint"]}
-		if len(config) == 1 && len(domainKeys(config[0])) > 0 {
-			found["type"] = "acme"
-			found["account"], found["domains"] = ordered(config[0], strings.Fields(strings.ToLower(files[i]["san"])))
+		if len(config) == 1 {
+			names := strings.Fields(strings.ToLower(files[i]["san"]))
+			found["account"], found["domains"] = ordered(config[0], names)
+			if len(orderedDomains(config[0])) > 0 {
+				found[hasDomains] = "1"
+			}
+			if len(names) > 0 && len(strings.Fields(found["domains"])) >= len(names) {
+				found["type"] = "acme"
+			}
 		}
 		return []proxmox.Object{found}, nil
 	})
+}
+
+// hasDomains is set in what is found of a node that has ACME domains.
+const hasDomains = "has-domains"
+
+// reconcileCertificate keeps the type of a known certificate. PVE does not record where one came
+// from, so an import takes it for ordered if the node has all its names as ACME domains. But
+// domains may be left over beside an uploaded one, and an order for new domains may have failed.
+func reconcileCertificate(known settings.Document, found proxmox.Object) {
+	switch {
+	case !settings.IsNull(known.Values["uploaded"]) && known.Text("fingerprint") == found["fingerprint"]:
+		found["type"] = "uploaded"
+	case !settings.IsNull(known.Values["acme"]) && found[hasDomains] != "":
+		found["type"] = "acme"
+	}
 }
 
 // domainKeys are the keys of a node's configuration that have something to do with ACME.
@@ -185,19 +202,23 @@ func domainKeys(config proxmox.Object) []string {
 	return keys
 }
 
-// ordered is what a node orders its certificate with. Domains that the certificate has not
-// got are yet to be ordered.
-func ordered(config proxmox.Object, has []string) (account, domains string) {
+// orderedDomains are the domains of a node's configuration, each as a property string.
+func orderedDomains(config proxmox.Object) []string {
 	var lines []string
 	for _, key := range domainKeys(config) {
 		if key != "acme" {
 			lines = append(lines, config[key])
 		}
 	}
-	account, _ = settings.Prop{Name: "account"}.Get(config["acme"])
 	plain, _ := settings.Prop{Name: "domains"}.Get(config["acme"])
-	lines = append(lines, strings.Split(plain, ";")...)
-	lines = slices.DeleteFunc(lines, func(line string) bool {
+	return append(lines, strings.FieldsFunc(plain, func(r rune) bool { return r == ';' })...)
+}
+
+// ordered is what a node orders its certificate with. Domains that the certificate has not
+// got are yet to be ordered.
+func ordered(config proxmox.Object, has []string) (account, domains string) {
+	account, _ = settings.Prop{Name: "account"}.Get(config["acme"])
+	lines := slices.DeleteFunc(orderedDomains(config), func(line string) bool {
 		domain, _ := settings.Prop{Name: "domain", Bare: true}.Get(line)
 		return !slices.Contains(has, strings.ToLower(domain))
 	})
@@ -213,6 +234,9 @@ func writeCertificate(ctx context.Context, client *proxmox.Client, plan settings
 	if acme := settings.Fields(plan.Values["acme"]); acme != nil {
 		if err := writeDomains(ctx, client, names, acme); err != nil {
 			return err
+		}
+		if found != nil && !params.Has("domains") && cmp.Or(found["account"], "default") == cmp.Or(settings.TextOf(acme["account"]), "default") {
+			return nil // The certificate is as it should be, and authorities limit orders.
 		}
 		_, err := client.Objects.Change(ctx, http.MethodPost, orderPath, names, url.Values{"force": {force}})
 		return err

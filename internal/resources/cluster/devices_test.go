@@ -9,13 +9,13 @@ import (
 
 var (
 	pciCourse = course{
-		kind: "proxmox_pci_mapping", id: "gpus",
+		kind: "proxmox_pci_mapping", id: "gpus", prepare: plugGPUs,
 		config: protocol.Object{"name": "gpus", "comment": "For rendering", "devices": []any{
 			protocol.Object{"node": "pve1", "path": "0000:01:00.0", "id": "10de:2204"}, protocol.Object{"node": "pve2", "path": "0000:01:00.0", "id": "10de:2204", "iommu_group": 3},
 		}},
 		changes: []protocol.Object{
-			{"comment": nil, "mediated": true},
-			{"devices": []any{protocol.Object{"node": "pve1", "path": "0000:02:00.0", "id": "10de:2204"}}},
+			{"comment": nil, "mediated": true, "devices": []any{protocol.Object{"node": "pve1", "path": "0000:03:00.0", "id": "10de:2236"}}},
+			{"devices": []any{protocol.Object{"node": "pve1", "path": "0000:02:00.0", "id": "10de:2204", "subsystem_id": "10de:1454", "iommu_group": 14}}},
 		},
 		drift: call{http.MethodPut, "/cluster/mapping/pci/gpus", byhand.Params{"map": "node=pve1,path=0000:01:00.0,id=10de:2204"}}, shows: "devices",
 	}
@@ -52,6 +52,7 @@ var (
 	}
 	zoneCourse = course{
 		kind: "proxmox_sdn_zone", id: "lab",
+		told:    []string{"ipam"}, // An import reads the default.
 		config:  protocol.Object{"name": "lab", "vlan": protocol.Object{"bridge": "vmbr0"}},
 		changes: []protocol.Object{{"mtu": 1496, "nodes": []any{"pve1"}}, {"vlan": protocol.Object{"bridge": "vmbr1"}}},
 		drift:   call{http.MethodPut, "/cluster/sdn/zones/lab", byhand.Params{"mtu": 1400}}, shows: "mtu",

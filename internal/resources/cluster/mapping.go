@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"regexp"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
@@ -10,42 +11,54 @@ import (
 	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/framework/objects"
 	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/proxmox"
 )
+
+const pciMappingsPath = "/cluster/mapping/pci"
 
 // Mappings give devices of the nodes one name, so that a guest can have them on each node.
 // PVE wants all of their devices again with each change.
 var (
 	pciMapping = objects.Kind{
 		Name: "pci_mapping", Noun: "PCI mapping", ID: "{name}",
-		Doc:  "PCI devices of the nodes, under one name that VMs ask for: `pci = { hostpci0 = { mapping = … } }`. A VM gets a free one of those on its node.",
-		List: "/cluster/mapping/pci", Item: "/cluster/mapping/pci/{id}", Guarded: true, Always: []string{"map"}, Lines: []string{"map"},
+		Doc: "PCI devices of the nodes, under one name that VMs ask for: `pci = { hostpci0 = { mapping = … } }`. A VM gets a free one of those on its node.\n\n" +
+			"Proxmox VE starts a VM only if `id`, `subsystem_id`, `iommu_group` and `mediated` are exactly as the device has them: `pvesh get /nodes/<node>/hardware/pci` shows them. " +
+			"With `Sys.Audit` on `/` the plan compares them and names the right values. Each apply and refresh reports what the nodes find wrong.",
+		List: pciMappingsPath, Item: pciMappingsPath + "/{id}", Guarded: true, Always: []string{"map"}, Lines: []string{"map"},
+		Seen: seeDevices, Check: checkPCIMapping, Verify: verifyPCIMapping, Inspect: verifyPCIMapping, Deletion: objects.Deletion{Warn: pciUse.warnOfDeletion},
 		Settings: settings.Group{Settings: append(mappingSettings("devices", "The devices.",
-			part("path", "path", "Its address, such as `0000:01:00.0`, or `0000:01:00` for all of its functions."),
-			matching("id", "id", deviceID, "Vendor and device, as `lspci -n` tells them: `10de:2204`. A device that is another one is refused."),
-			optional("subsystem_id", "subsystem-id", "The same of the subsystem, if that is to be compared."),
-			settings.Setting{Name: "iommu_group", Place: settings.Prop{Name: "iommugroup"}, Form: settings.Integer{}, Doc: "Its IOMMU group, which is compared, too."},
+			checked(part("path", "path", "Its address, such as `0000:01:00.0`, or `0000:01:00` for all of its functions."),
+				settings.Matching(pciAddress+`(;`+pciAddress+`)*`, "a PCI address with its domain, in lower case, such as 0000:01:00.0")),
+			deviceID("id", "id", true, "Vendor and device, as `lspci -n` shows them: `10de:2204`."),
+			deviceID("subsystem_id", "subsystem-id", false, "Vendor and device of the subsystem, as `lspci -nv` shows them. Required if the device has them, as nearly all do."),
+			settings.Setting{Name: "iommu_group", Place: settings.Prop{Name: "iommugroup"}, Form: settings.Integer{}, Doc: "Its IOMMU group. Required if it is in one, as every device is that can be passed through."},
 		), settings.Setting{
-			Name: "mediated", Key: "mdev", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether the devices are shared out as mediated ones.",
+			Name: "mediated", Key: "mdev", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
+			Doc: "Whether the devices are split into mediated devices. It must be `true` exactly if they can be. Defaults to `false`.",
 		})},
 	}
 	usbMapping = objects.Kind{
 		Name: "usb_mapping", Noun: "USB mapping", ID: "{name}",
 		Doc:  "USB devices of the nodes, under one name that VMs ask for: `usb = { usb0 = { mapping = … } }`.",
 		List: "/cluster/mapping/usb", Item: "/cluster/mapping/usb/{id}", Guarded: true, Always: []string{"map"}, Lines: []string{"map"},
+		Seen: seeDevices, Check: usbUse.check, Deletion: objects.Deletion{Warn: usbUse.warnOfDeletion},
 		Settings: settings.Group{Settings: mappingSettings("devices", "The devices, one of each node.",
-			matching("id", "id", deviceID, "Vendor and device, as `lsusb` tells them: `1a86:7523`."),
-			optional("path", "path", "The port that it is in, such as `1-2`, where there are several of its sort."),
+			deviceID("id", "id", true, "Vendor and device, as `lsusb` shows them: `1a86:7523`."),
+			checked(optional("path", "path", "The port that it is in, such as `1-2`, where there are several of its sort."), settings.Matching(`\d+-\d+(\.\d+)*`, "a bus and a port, such as 1-2 or 1-2.3")),
 		)},
 	}
 	directoryMapping = objects.Kind{
 		Name: "directory_mapping", Noun: "directory mapping", ID: "{name}",
 		Doc:  "Directories of the nodes, under one name that VMs ask for: `virtiofs = { virtiofs0 = { mapping = … } }`.",
 		List: "/cluster/mapping/dir", Item: "/cluster/mapping/dir/{id}", Guarded: true, Always: []string{"map"}, Lines: []string{"map"},
-		Settings: settings.Group{Settings: mappingSettings("directories", "The directories, one of each node.", part("path", "path", "Its path, which has to exist."))},
+		Check: directoryUse.check, Deletion: objects.Deletion{Warn: directoryUse.warnOfDeletion},
+		Settings: settings.Group{Settings: mappingSettings("directories", "The directories, one of each node.",
+			checked(part("path", "path", "Its path, which has to exist."), settings.Matching(`/[^;,=()](.*\S)?`, "an absolute path other than / that does not end with whitespace")),
+		)},
 	}
 )
 
-var deviceID = regexp.MustCompile(`^[0-9a-fA-F]{4}:[0-9a-fA-F]{4}$`)
+const pciAddress = `[a-f0-9]{4,}:[a-f0-9]{2}:[a-f0-9]{2}(\.[a-f0-9])?`
 
 // mappingSettings are those of a mapping of some things, which each node has.
 func mappingSettings(name, doc string, of ...settings.Setting) []settings.Setting {
@@ -56,7 +69,7 @@ func mappingSettings(name, doc string, of ...settings.Setting) []settings.Settin
 			Name: "name", Key: "id", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
 			Form: settings.Text{Validators: []validator.String{framework.ConfigName()}}, Doc: "The mapping's name.",
 		},
-		{Name: "comment", Key: "description", Place: settings.Whole{}, Form: settings.Text{}, Doc: "What it is."},
+		{Name: "comment", Key: "description", Place: settings.Whole{}, Form: settings.Text{Stored: settings.OneLine | settings.Latin1}, Doc: "What it is."},
 		{Name: name, Key: "map", Place: settings.Whole{}, Source: settings.Required, Form: settings.Items{Of: &settings.Group{Settings: append([]settings.Setting{node}, of...)}, Validators: atLeastOne}, Doc: doc},
 	}
 }
@@ -69,11 +82,30 @@ func part(name, property, doc string) settings.Setting {
 }
 
 func optional(name, property, doc string) settings.Setting {
-	return settings.Setting{Name: name, Place: settings.Prop{Name: property}, Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtLeast(1)}}, Doc: doc}
+	return settings.Setting{Name: name, Place: settings.Prop{Name: property}, Form: settings.Text{Stored: sectionText, Validators: []validator.String{notBlank}}, Doc: doc}
 }
 
-func matching(name, property string, form *regexp.Regexp, doc string) settings.Setting {
-	s := part(name, property, doc)
-	s.Form = settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(form, "must be two numbers of four hexadecimal digits, such as 10de:2204")}}
+var hexadecimalID = stringvalidator.RegexMatches(regexp.MustCompile(`^[0-9a-fA-F]{4}:[0-9a-fA-F]{4}$`), "must be two numbers of four hexadecimal digits, such as 10de:2204")
+
+// deviceID is the property of a vendor and a device.
+func deviceID(name, property string, isRequired bool, doc string) settings.Setting {
+	s := optional(name, property, doc)
+	if isRequired {
+		s.Source = settings.Required
+	}
+	// PVE accepts capitals, and compares them with the device's id, which has none.
+	s.Form = normalized{settings.Text{Validators: []validator.String{hexadecimalID}}, strings.ToLower}
 	return s
+}
+
+var capitalID = regexp.MustCompile(`(?m)(^|,)(subsystem-)?id=[0-9a-f:]*[A-F][0-9a-fA-F:]*`)
+
+// seeDevices reads an id in capitals as none, since it matches no device: the next apply
+// writes it in lower case.
+func seeDevices(mapping proxmox.Object) {
+	lines := strings.Split(capitalID.ReplaceAllString(mapping["map"], ""), "\n")
+	for i, line := range lines {
+		lines[i] = strings.TrimPrefix(line, ",")
+	}
+	mapping["map"] = strings.Join(lines, "\n")
 }

@@ -116,38 +116,26 @@ func takeNetwork(ctx context.Context, client *proxmox.Client, node string) (end 
 	}
 }
 
-// refuseOthers refuses to apply what others have written.
+// refuseOthers refuses to apply what others have written, or may have.
 func (w *wiring) refuseOthers() error {
 	name := w.names["iface"]
-	ours := beneath(w.before, name)
-	for _, waiting := range waitingInterfaces(w.before.Waiting) {
-		if !ours[waiting] {
-			return fmt.Errorf("changes that others have made wait on node %s, and would be applied with those of %s. Nothing was changed. "+
-				"Apply or revert them, in Proxmox VE's interface under System > Network of the node, or say apply_waiting = true. They are:\n%s", w.names["node"], name, w.before.Waiting)
+	changes, ours := pendingChanges(w.before), beneath(w.before, name)
+	for _, change := range changes {
+		for _, line := range change.lines {
+			if key, ports, _ := strings.Cut(line, " "); key == "ovs_ports" && slices.Equal(change.owners, []string{name}) {
+				for port := range strings.FieldsSeq(ports) {
+					ours[port] = true // PVE rewrites the stanza of a port that leaves.
+				}
+			}
+		}
+	}
+	for _, change := range changes {
+		if slices.ContainsFunc(change.owners, func(owner string) bool { return !ours[owner] }) {
+			return fmt.Errorf("changes that others have made wait on node %s, or changes that cannot be attributed to %s, and would be applied with it. Nothing was changed. "+
+				"Apply or revert them in the web interface, under System > Network of the node, or set apply_waiting = true. They are:\n%s", w.names["node"], name, w.before.Waiting)
 		}
 	}
 	return nil
-}
-
-// waitingInterfaces are the interfaces in whose lines a difference is; "" is one that the
-// difference does not name.
-func waitingInterfaces(difference string) []string {
-	var found []string
-	current := ""
-	for line := range strings.Lines(difference) {
-		if strings.HasPrefix(line, "@@") || strings.HasPrefix(line, "---") || strings.HasPrefix(line, "+++") {
-			current = ""
-			continue
-		}
-		words := strings.Fields(line[1:])
-		if len(words) > 1 && (words[0] == "iface" || words[0] == "auto") {
-			current = words[1]
-		}
-		if line[0] != ' ' && len(words) > 0 && !slices.Contains(found, current) {
-			found = append(found, current)
-		}
-	}
-	return found
 }
 
 // send makes a call about the interface. Where its answer was lost, a look tells whether it
@@ -181,7 +169,8 @@ func (w *wiring) whole(was proxmox.Object, params url.Values) url.Values {
 	if slices.Contains(deleted, "autostart") {
 		params.Set("autostart", "1")
 	}
-	if joined := joinedPorts(w.before, was["iface"]); params.Has("ovs_ports") {
+	// PVE erases the settings of bonds and ports that no bridge lists. It deletes before it sets.
+	if joined := joinedPorts(w.before, was["iface"]); len(joined) > 0 && (params.Has("ovs_ports") || slices.Contains(deleted, "ovs_ports")) {
 		params.Set("ovs_ports", strings.Join(append(strings.Fields(params.Get("ovs_ports")), joined...), " "))
 	}
 	return params

@@ -5,7 +5,9 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -23,14 +25,15 @@ var networkInterface = objects.Kind{
 	Doc: "A network interface of a node: a bridge, a bond, a VLAN, or one of Open vSwitch. Proxmox VE writes a change into a file that waits, and applies that as a whole. " +
 		"Here both are one step: the change is written, applied, and the interface is looked at; where that fails the change is taken back. " +
 		"Nothing is changed while changes of others wait on the node.\n\n" +
-		"A plan that might cut the provider off from the node is refused. Refer to other interfaces by their resources, so that they are there first.",
+		"A plan that might cut the provider off from the node, or the node off from its cluster (a corosync link), is refused. " +
+		"Refer to other interfaces by their resources, so that they are there first.",
 	List: networkPath, Item: interfacePath, Uses: map[string]string{"node": "node"},
 	Types: []string{"bridge", "bond", "vlan", "ovs_bridge", "ovs_bond", "ovs_port"},
 	Calls: &objects.Calls{Read: readInterfaces, Write: writeInterface, Delete: deleteInterface},
 	Hides: func(each proxmox.Object) bool {
 		return !slices.Contains(slices.Collect(maps.Values(interfaceTypes)), each["type"])
 	},
-	Check: checkInterface,
+	Check: checkInterface, Deletion: interfaceDeletion,
 	Settings: settings.Group{
 		Settings: []settings.Setting{
 			nodeSetting,
@@ -39,7 +42,7 @@ var networkInterface = objects.Kind{
 				Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(interfaceName, "a name of 2 to 15 letters, digits and underscores, beginning with a letter; a VLAN's may end with a dot and its number")}},
 				Doc:  "The interface's name, such as `vmbr1`. Those of bonds are `bond0`, `bond1` …",
 			},
-			{Name: "comment", Key: "comments", Place: settings.Whole{}, Form: settings.Text{}, Doc: "What the interface is for."},
+			{Name: "comment", Key: "comments", Place: settings.Whole{}, Form: settings.Text{Stored: settings.NotZero, Fold: trimLines}, Doc: "What the interface is for."},
 			{
 				Name: "mtu", Key: "mtu", Place: settings.Whole{}, Form: settings.Integer{Least: 1280, Most: 65520},
 				Doc: "The size of the largest packet, in bytes. It cannot be larger than that of what the interface is on.",
@@ -50,7 +53,7 @@ var networkInterface = objects.Kind{
 			},
 			{
 				Name: "allow_lockout", Source: settings.Local, Form: settings.Boolean{},
-				Doc: "Whether a change may cut the provider off from the node, where something else reaches it.",
+				Doc: "Allows a change that may cut the provider off from the node or take down one of its corosync links. Before a destroy, apply it first.",
 			},
 			{
 				Name: "apply_waiting", Source: settings.Local, Form: settings.Boolean{},
@@ -69,11 +72,11 @@ var networkInterface = objects.Kind{
 				Settings: []settings.Setting{
 					portsSetting("ports", "bridge_ports", "The interfaces that are plugged into it."),
 					{
-						Name: "vlan_aware", Key: "bridge_vlan_aware", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-						Doc: "Whether guests may be in VLANs of their own.",
+						Name: "vlan_aware", Key: "bridge_vlan_aware", Place: settings.Whole{}, Form: presenceFlag{}, Absent: types.BoolValue(false),
+						Doc: "Whether guests may be in VLANs of their own. Defaults to `false`.",
 					},
 					{
-						Name: "vlans", Key: "bridge_vids", Place: settings.Whole{}, Absent: settings.TextSetOf("2-4094"), Form: settings.TextSet{Spelling: settings.BlankList},
+						Name: "vlans", Key: "bridge_vids", Place: settings.Whole{}, Absent: settings.TextSetOf("2-4094"), Form: setOf(settings.BlankList, vlanRange),
 						Doc: "The VLANs of a bridge that is `vlan_aware`, such as `[\"10\", \"20-29\"]`. Default: all.",
 					},
 				},
@@ -92,7 +95,7 @@ var networkInterface = objects.Kind{
 						Doc: "What decides which of them a packet takes, in the modes `balance-xor` and `802.3ad`.",
 					},
 					{
-						Name: "primary", Key: "bond-primary", Place: settings.Whole{}, Form: settings.Text{},
+						Name: "primary", Key: "bond-primary", Place: settings.Whole{}, Form: settings.Text{Stored: settings.OneLine, Formats: otherInterface.Formats},
 						Doc: "The one that is used as long as it is up, in the mode `active-backup`.",
 					},
 				},
@@ -101,7 +104,7 @@ var networkInterface = objects.Kind{
 				Name: "vlan", Doc: "A VLAN of another interface.",
 				Settings: []settings.Setting{
 					{
-						Name: "interface", Key: "vlan-raw-device", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{},
+						Name: "interface", Key: "vlan-raw-device", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: otherInterface,
 						Doc: "The interface that it is on.",
 					},
 					{
@@ -114,7 +117,10 @@ var networkInterface = objects.Kind{
 				Name: "ovs_bridge", Doc: "A bridge of Open vSwitch, which the node has to have installed.",
 				Settings: []settings.Setting{
 					portsSetting("ports", "ovs_ports", "The physical interfaces that are plugged into it. Bonds and ports of Open vSwitch name their bridge themselves."),
-					ovsOptions,
+					{
+						Name: "options", Key: "ovs_options", Place: settings.Whole{}, Form: settings.Text{Stored: settings.Comment | settings.ASCII, Validators: ovsOptionsLength},
+						Doc: "Further options of Open vSwitch, as `ovs-vsctl` takes them.",
+					},
 				},
 			},
 			{
@@ -148,15 +154,54 @@ var nodeSetting = settings.Setting{
 
 var (
 	ovsBridge = settings.Setting{
-		Name: "bridge", Key: "ovs_bridge", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{},
+		Name: "bridge", Key: "ovs_bridge", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: otherInterface,
 		Doc: "The bridge that it is on.",
 	}
-	ovsTag     = settings.Setting{Name: "vlan", Key: "ovs_tag", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 4094}, Doc: "The VLAN that it is in."}
-	ovsOptions = settings.Setting{Name: "options", Key: "ovs_options", Place: settings.Whole{}, Form: settings.Text{}, Doc: "Further options of Open vSwitch, as `ovs-vsctl` takes them."}
+	ovsTag = settings.Setting{Name: "vlan", Key: "ovs_tag", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 4094}, Doc: "The VLAN that it is in."}
+	// ovsOptions are those of a port or a bond, which PVE returns in any order.
+	ovsOptions = settings.Setting{
+		Name: "options", Key: "ovs_options", Place: settings.Whole{},
+		Form: settings.Text{Stored: settings.OneLine | settings.ASCII, Fold: sortWords, Validators: ovsOptionsLength},
+		Doc:  "Further options of Open vSwitch, each as `key=value`, with blanks between them. Their order makes no difference.",
+	}
+	ovsOptionsLength = []validator.String{stringvalidator.LengthAtMost(1024)}
+	// otherInterface is the name of an interface that another one refers to.
+	otherInterface  = settings.Text{Stored: settings.OneLine, Formats: []settings.Format{interfaceFormat}, Validators: []validator.String{notBlank}}
+	interfaceFormat = settings.Matching(`[a-zA-Z]\w{1,20}([:.]\d+)?`, "the name of an interface, such as eno1")
 )
 
+// vlanRange is a VLAN of a bridge, or a range of them.
+var vlanRange = settings.Accepting(func(text string) bool {
+	from, to, isRange := strings.Cut(text, "-")
+	first, _ := strconv.Atoi(from)
+	last, _ := strconv.Atoi(to)
+	return first >= 2 && max(first, last) <= 4094 && (!isRange || first < last)
+}, `a VLAN from 2 to 4094 or an ascending range of them, such as "20-29"`)
+
+// presenceFlag is a flag that PVE treats as true whenever it is sent, so that false is never sent.
+type presenceFlag struct{ settings.Boolean }
+
+// Print writes PVE's text.
+func (f presenceFlag) Print(value attr.Value) string {
+	if !settings.IsTrue(value) {
+		return ""
+	}
+	return f.Boolean.Print(value)
+}
+
+func sortWords(text string) string { return strings.Join(slices.Sorted(strings.FieldsSeq(text)), " ") }
+
+// trimLines is a comment as the file keeps it: no line ends with whitespace.
+func trimLines(text string) string {
+	lines := strings.Split(strings.TrimSpace(text), "\n")
+	for i, line := range lines {
+		lines[i] = strings.TrimRightFunc(line, unicode.IsSpace)
+	}
+	return strings.Join(lines, "\n")
+}
+
 func portsSetting(name, key, doc string) settings.Setting {
-	return settings.Setting{Name: name, Key: key, Place: settings.Whole{}, Form: settings.TextSet{Spelling: settings.BlankList}, Doc: doc}
+	return settings.Setting{Name: name, Key: key, Place: settings.Whole{}, Form: setOf(settings.BlankList, interfaceFormat), Doc: doc}
 }
 
 func addressGroup(name, suffix, example string, address, gateway validator.String) *settings.Group {
@@ -189,15 +234,16 @@ func readInterfaces(ctx context.Context, client *proxmox.Client, names map[strin
 		}
 		network, err := read(ctx, node)
 		var all []proxmox.Object
+		pending := pendingChanges(network)
 		for _, each := range network.Interfaces {
-			all = append(all, seeInterface(network, each))
+			all = append(all, seeInterface(network, pending, each))
 		}
 		return all, err
 	})
 }
 
 // seeInterface is an interface with the keys of the settings.
-func seeInterface(network proxmox.NetworkConfig, each proxmox.Object) proxmox.Object {
+func seeInterface(network proxmox.NetworkConfig, pending []pendingChange, each proxmox.Object) proxmox.Object {
 	seen := maps.Clone(each)
 	if known := interfaceTypes[each["type"]]; known != "" {
 		seen["type"] = known
@@ -211,7 +257,7 @@ func seeInterface(network proxmox.NetworkConfig, each proxmox.Object) proxmox.Ob
 		seen["ovs_ports"] = strings.Join(ports, " ")
 	}
 	seen["applied"] = "1"
-	if slices.Contains(waitingInterfaces(network.Waiting), each["iface"]) || isDown(each) {
+	if isPending(pending, each["iface"]) || isDown(each) {
 		seen["applied"] = "0"
 	}
 	return seen
@@ -220,12 +266,18 @@ func seeInterface(network proxmox.NetworkConfig, each proxmox.Object) proxmox.Ob
 // isDown reports whether an interface is not up that should be.
 func isDown(each proxmox.Object) bool { return each["autostart"] == "1" && each["active"] != "1" }
 
+// joinsItself reports whether an interface is a bond or an internal port of Open vSwitch. PVE
+// gives physical ports the key ovs_bridge too.
+func joinsItself(each proxmox.Object) bool {
+	return each["ovs_type"] == "OVSBond" || each["ovs_type"] == "OVSIntPort"
+}
+
 // joinedPorts are the ports of a bridge of Open vSwitch that name it themselves. PVE lists
 // them with the others.
 func joinedPorts(network proxmox.NetworkConfig, bridge string) []string {
 	var joined []string
 	for _, each := range network.Interfaces {
-		if each["ovs_bridge"] == bridge {
+		if each["ovs_bridge"] == bridge && joinsItself(each) {
 			joined = append(joined, each["iface"])
 		}
 	}

@@ -3,7 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -18,115 +18,169 @@ import (
 // harmless attributes of an interface have no part in what goes over it.
 var harmless = []string{"comment", "allow_lockout", "apply_waiting", "applied", "timeouts"}
 
-// checkInterface refuses what Proxmox VE would drop without a word, and what would cut the
-// provider off from the node.
-func checkInterface(ctx context.Context, c *objects.Change) {
-	object := c.State
-	if c.Plan.Exists() {
-		object = c.Plan
-		checkType(c)
-		if !settings.IsNull(object.Values["bridge"]) || !settings.IsNull(object.Values["ovs_bridge"]) {
-			c.Client.View.Expect("bridge", object.Text("name"), object.Text("node"))
-		}
-	}
-	node := object.Text("node")
-	if node == "" || settings.IsTrue(object.Values["allow_lockout"]) {
-		return
-	}
-	network, err := c.Client.View.NetworkConfig(ctx, node)
-	if err != nil {
-		framework.AddError(c.Diags, "look at the network of node "+node, err)
-		return
-	}
-	if was := network.Interface(c.State.Text("name")); was != nil && losesAddress(c, was) {
+// refuseLockoutByChange refuses a creation or an update that may cut the node off.
+func refuseLockoutByChange(ctx context.Context, c *objects.Change, network proxmox.NetworkConfig) {
+	if was := network.Interface(c.State.Text("name")); was != nil && !c.Deletes && losesAddress(c, was) {
 		c.Diags.AddAttributeError(path.Root("name"), was["iface"]+" would lose the address that it gets from the network",
 			"Proxmox VE knows fixed addresses alone, and makes an interface with DHCP one without an address, whatever is changed of it. "+
-				"Give it a fixed address here, leave it as it is, or change it in /etc/network/interfaces on the node. If it needs none, say allow_lockout = true.")
+				"Give it a fixed address here, leave it as it is, or change it in /etc/network/interfaces on the node. If it needs none, set allow_lockout = true.")
 		return
 	}
-	way, err := wayTo(ctx, c.Client, node, network)
+	node := c.Plan.Text("node")
+	vital := vitalInterfaces(ctx, c, node, network)
+	if link, is := vital[c.State.Text("name")]; is && !c.Deletes && changesWiring(c) {
+		link.refuse(c, node, "")
+		return
+	}
+	had := portsOf(c.State)
+	for _, port := range portsOf(c.Plan) {
+		if link, is := vital[port]; is && !slices.Contains(had, port) {
+			link.refuse(c, node, "It takes "+port+": ")
+			return
+		}
+	}
+}
+
+// refuseLockoutByDeletion refuses to destroy or replace an interface that the node depends on.
+func refuseLockoutByDeletion(ctx context.Context, c *objects.Change) {
+	node := c.State.Text("node")
+	network, err := c.Client.View.NetworkConfig(ctx, node)
 	if err != nil {
-		framework.AddError(c.Diags, "find out how the provider reaches node "+node, err)
+		framework.AddError(c.Diags, "read the network of node "+node, err)
 		return
 	}
-	if why := cuts(c, way); why != "" {
-		c.Diags.AddAttributeError(path.Root("name"), "This may cut the provider off from node "+node,
-			why+"\n\nMake the change where you can reach the node otherwise, such as at its console. "+
-				"If something else keeps it reachable, say allow_lockout = true; before a deletion that has to be applied first.")
+	if link, is := vitalInterfaces(ctx, c, node, network)[c.State.Text("name")]; is {
+		link.refuse(c, node, "")
 	}
 }
 
 // losesAddress reports whether a change takes an address away that nobody has configured here.
 func losesAddress(c *objects.Change, was proxmox.Object) bool {
-	if !c.Plan.Exists() || !changesWiring(c) && settings.IsSame(c.Plan.Values["comment"], c.State.Values["comment"]) {
+	if !changesWiring(c) && settings.IsSame(c.Plan.Values["comment"], c.State.Values["comment"]) {
 		return false
 	}
 	gets := func(method string) bool { return method == "dhcp" || method == "auto" }
 	return gets(was["method"]) && settings.IsNull(c.Plan.Values["ipv4"]) || gets(was["method6"]) && settings.IsNull(c.Plan.Values["ipv6"])
 }
 
-// way is what the provider reaches a node over: each interface, and why.
-type way map[string]string
+// lifeline is why a node depends on an interface.
+type lifeline struct {
+	why string
+	// corosync is set where the node needs it for its quorum, and the provider does not.
+	corosync bool
+}
 
-// wayTo finds the interfaces that have an address by which the provider, or the node that it
-// asks, reaches a node, and what those are on.
-func wayTo(ctx context.Context, client *proxmox.Client, node string, network proxmox.NetworkConfig) (way, error) {
+func (l lifeline) refuse(c *objects.Change, node, lead string) {
+	summary, remedy := "This may cut the provider off from node "+node, "Make the change where you can reach the node otherwise, such as at its console. If something else keeps it reachable"
+	if l.corosync {
+		summary = "This may cut node " + node + " off from its cluster"
+		remedy = "A node without a corosync link loses quorum, and with HA active it resets itself with all its guests. " +
+			"Move the link in /etc/pve/corosync.conf first. If another link stays up, or the address stays reachable"
+	}
+	c.Diags.AddAttributeError(path.Root("name"), summary, lead+l.why+".\n\n"+remedy+", set allow_lockout = true; before a destroy, apply that first.")
+}
+
+// vitalInterfaces finds the interfaces with an address by which the provider, the node that it
+// asks or corosync reaches a node, and what those are on. It adds the error where it cannot.
+func vitalInterfaces(ctx context.Context, c *objects.Change, node string, network proxmox.NetworkConfig) map[string]lifeline {
+	addresses, err := vitalAddresses(ctx, c.Client, node)
+	if err != nil {
+		framework.AddError(c.Diags, "find out how the provider and the cluster reach node "+node, err)
+		return nil
+	}
+	found := map[string]lifeline{}
+	for _, each := range network.Interfaces {
+		var links []lifeline
+		if each["method"] == "dhcp" {
+			links = append(links, lifeline{why: "an address by DHCP, by which the provider reaches the node"})
+		}
+		for _, key := range []string{"address", "address6"} {
+			if address, err := netip.ParseAddr(each[key]); err == nil && addresses[address].why != "" {
+				links = append(links, addresses[address])
+			}
+		}
+		if len(links) == 0 {
+			continue
+		}
+		for name := range beneath(network, each["iface"]) {
+			link := links[0]
+			if link.why = each["iface"] + " has " + link.why; name != each["iface"] {
+				link.why += ", and is on " + name
+			}
+			found[name] = link
+		}
+	}
+	return found
+}
+
+// vitalAddresses are the endpoint's, the one that the node's name resolves to, and those of its
+// corosync links. /cluster/status reports the second, which need not be a link.
+func vitalAddresses(ctx context.Context, client *proxmox.Client, node string) (map[netip.Addr]lifeline, error) {
+	addresses, err := corosyncLinks(ctx, client, node)
+	if err != nil {
+		return nil, err
+	}
 	endpoint, err := client.EndpointAddress(ctx)
 	if err != nil {
 		return nil, err
 	}
 	status, err := client.Cluster.Status(ctx)
-	if err != nil {
-		return nil, err
-	}
-	addresses := []string{endpoint.String()}
+	reached := []netip.Addr{endpoint}
 	for _, each := range status.Nodes {
-		if each.Name == node {
-			addresses = append(addresses, each.IP)
+		if address, err := netip.ParseAddr(each.IP); err == nil && each.Name == node {
+			reached = append(reached, address)
 		}
 	}
-	found := way{}
-	for _, each := range network.Interfaces {
-		var why string
-		switch {
-		case slices.Contains(addresses, each["address"]):
-			why = each["address"]
-		case slices.Contains(addresses, each["address6"]):
-			why = each["address6"]
-		case each["method"] == "dhcp":
-			why = "an address by DHCP"
-		default:
-			continue
+	for _, address := range reached {
+		addresses[address] = lifeline{why: address.String() + ", by which the provider reaches the node"}
+	}
+	return addresses, err
+}
+
+// mostLinks is how many links corosync can have.
+const mostLinks = 8
+
+// corosyncLinks are the addresses of a node's links. A link that is given by a host name is
+// looked up in the node's /etc/hosts.
+func corosyncLinks(ctx context.Context, client *proxmox.Client, node string) (map[netip.Addr]lifeline, error) {
+	links := map[netip.Addr]lifeline{}
+	members, err := client.View.List(ctx, "/cluster/config/nodes", nil, nil)
+	at := slices.IndexFunc(members, func(member proxmox.Object) bool { return member["node"] == node })
+	if at < 0 {
+		return links, err
+	}
+	for number := range mostLinks {
+		host := members[at][fmt.Sprintf("ring%d_addr", number)]
+		address, err := netip.ParseAddr(host)
+		if err != nil && host != "" {
+			if address, err = lookUpHost(ctx, client, node, host); err != nil {
+				return nil, err
+			}
 		}
-		for name := range beneath(network, each["iface"]) {
-			found[name] = fmt.Sprintf("%s has %s, by which the provider reaches the node", each["iface"], why)
-			if name != each["iface"] {
-				found[name] += ", and is on " + name
+		if address.IsValid() {
+			links[address] = lifeline{why: fmt.Sprintf("%s, the address of corosync link %d", address, number), corosync: true}
+		}
+	}
+	return links, nil
+}
+
+// lookUpHost finds a name in a node's /etc/hosts; the zero address where it is not there.
+func lookUpHost(ctx context.Context, client *proxmox.Client, node, host string) (netip.Addr, error) {
+	files, err := client.View.List(ctx, "/nodes/{node}/hosts", map[string]string{"node": node}, nil)
+	for _, file := range files {
+		for line := range strings.Lines(file["data"]) {
+			entry, _, _ := strings.Cut(line, "#")
+			if words := strings.Fields(strings.ToLower(entry)); slices.Contains(words, strings.ToLower(host)) {
+				address, _ := netip.ParseAddr(words[0])
+				return address, nil
 			}
 		}
 	}
-	return found, nil
-}
-
-// cuts tells why a change may cut the way, "" where it does not.
-func cuts(c *objects.Change, way way) string {
-	if why := way[c.State.Text("name")]; why != "" && changesWiring(c) {
-		return why + "."
-	}
-	had := portsOf(c.State)
-	for _, port := range portsOf(c.Plan) {
-		if why := way[port]; why != "" && !slices.Contains(had, port) {
-			return fmt.Sprintf("It takes %s: %s.", port, why)
-		}
-	}
-	return ""
+	return netip.Addr{}, err
 }
 
 // changesWiring reports whether anything changes that the traffic may notice.
 func changesWiring(c *objects.Change) bool {
-	if !c.Plan.Exists() {
-		return true
-	}
 	for name, value := range c.Plan.Values {
 		if !slices.Contains(harmless, name) && !settings.IsSame(value, c.State.Values[name]) {
 			return true
@@ -143,42 +197,4 @@ func portsOf(d settings.Document) []string {
 		ports = slices.Concat(ports, settings.ItemsOf(fields["ports"]), settings.ItemsOf(fields["slaves"]))
 	}
 	return ports
-}
-
-// checkType refuses settings that the type, the mode or the name do not go with.
-func checkType(c *objects.Change) {
-	name := c.Plan.Text("name")
-	bridge, bond, vlan := settings.Fields(c.Plan.Values["bridge"]), settings.Fields(c.Plan.Values["bond"]), settings.Fields(c.Plan.Values["vlan"])
-	mode := settings.TextOf(bond["mode"])
-	refuse := func(at path.Path, summary, detail string) { c.Diags.AddAttributeError(at, summary, detail) }
-	if settings.IsKnown(bridge["vlans"]) && !settings.IsTrue(bridge["vlan_aware"]) {
-		refuse(path.Root("bridge").AtName("vlans"), "The bridge is not VLAN-aware", "Say vlan_aware = true beside its VLANs.")
-	}
-	if settings.IsKnown(bond["hash_policy"]) && mode != "balance-xor" && mode != "802.3ad" {
-		refuse(path.Root("bond").AtName("hash_policy"), "The bond's mode has no hash policy", "The modes balance-xor and 802.3ad have one.")
-	}
-	if settings.IsKnown(bond["primary"]) && mode != "active-backup" {
-		refuse(path.Root("bond").AtName("primary"), "The bond's mode has no primary interface", "The mode active-backup has one.")
-	}
-	if bond != nil && name != "" && !strings.HasPrefix(name, "bond") {
-		refuse(path.Root("name"), "Not the name of a bond", "Proxmox VE knows bonds by their names: bond0, bond1 …")
-	}
-	if told := vlanInName(name); told != nil && vlan != nil && settings.IsKnown(vlan["interface"]) && settings.IsKnown(vlan["id"]) {
-		for key, value := range told {
-			if text := strings.Trim(vlan[key].String(), `"`); text != value {
-				refuse(path.Root("vlan").AtName(key), "The VLAN's name says otherwise", fmt.Sprintf("%s is that of %s, and not of %s.", name, strings.Join(slices.Sorted(maps.Values(told)), " and "), text))
-			}
-		}
-	}
-}
-
-// vlanInName is what Proxmox VE takes from the name of a VLAN.
-func vlanInName(name string) map[string]string {
-	if on, id, dotted := strings.Cut(name, "."); dotted {
-		return map[string]string{"interface": on, "id": id}
-	}
-	if id, ok := strings.CutPrefix(name, "vlan"); ok && strings.Trim(id, "0123456789") == "" && id != "" {
-		return map[string]string{"id": id}
-	}
-	return nil
 }

@@ -1,9 +1,10 @@
 package cluster
 
 import (
-	"context"
+	"net"
 	"regexp"
 
+	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -12,26 +13,37 @@ import (
 	"terraform-provider-proxmox/internal/framework/settings"
 )
 
-const waits = " It waits until `proxmox_sdn_apply` applies it."
+const (
+	waits = " It waits until `proxmox_sdn_apply` applies it."
+
+	zonesPath = "/cluster/sdn/zones"
+	zonePath  = zonesPath + "/{zone}"
+)
 
 // The cluster's networks. PVE keeps changes back until it is told to apply them all.
 var (
 	sdnZone = objects.Kind{
 		Name: "sdn_zone", Noun: "SDN zone", ID: "{name}",
 		Doc:  "A zone of the cluster's networks, of one type: configure just that group." + waits,
-		List: "/cluster/sdn/zones", Item: "/cluster/sdn/zones/{zone}", Guarded: true,
+		List: zonesPath, Item: zonePath, Guarded: true,
+		Seen: seeZone, Sent: sendZone, Apart: completeZoneUpdate, Check: checkZone, Inspect: inspectZone, Deletion: zoneDeletion,
 		Types: []string{"simple", "vlan", "qinq", "vxlan", "evpn"},
 		Settings: settings.Group{
 			Settings: []settings.Setting{
-				sdnName("zone", "The zone's name: up to eight letters and digits."),
+				sdnName("zone", shortName, "The zone's name: two to eight letters and digits."),
 				{Name: "nodes", Key: "nodes", Place: settings.Whole{}, Form: nodeNames, Doc: "The only nodes that have it; all unless set."},
 				{Name: "mtu", Key: "mtu", Place: settings.Whole{}, Form: settings.Integer{Least: 576, Most: 65520}, Doc: "The largest packet."},
-				text("ipam", "ipam", "What gives out addresses; `pve` unless set."),
-				text("dns", "dns", "The DNS server that is told of names."), text("dns_zone", "dnszone", "The zone of names there."), text("reverse_dns", "reversedns", "The DNS server that is told of addresses."),
+				{
+					Name: "ipam", Key: "ipam", Place: settings.Whole{}, Kept: true, Form: settings.Text{Stored: settings.OneLine, Formats: []settings.Format{pluginName}, Validators: []validator.String{notBlank}},
+					Doc: "The IPAM that assigns addresses, or `none`. A new zone defaults to `pve`; removing the attribute keeps what the zone has. It cannot change while the zone has subnets.",
+				},
+				checked(text("dns", "dns", "The DNS server of the SDN that registers names."), pluginName),
+				checked(text("dns_zone", "dnszone", "The DNS zone there. It requires `dns`."), settings.Matching(hostName, "a DNS name")),
+				checked(text("reverse_dns", "reversedns", "The DNS server of the SDN that registers addresses."), pluginName),
 			},
 			Groups: []*settings.Group{
 				{Name: "simple", Doc: "A bridge on each node, which reaches no other node by itself.", Settings: []settings.Setting{
-					{Name: "dhcp", Key: "dhcp", Place: settings.Whole{}, Form: settings.Choice("dnsmasq"), Doc: "`dnsmasq` gives addresses to guests."},
+					{Name: "dhcp", Key: "dhcp", Place: settings.Whole{}, Form: settings.Choice("dnsmasq"), Doc: "`dnsmasq` assigns addresses to guests, from the IPAM of the zone."},
 				}},
 				{Name: "vlan", Doc: "VLANs of a bridge.", Settings: []settings.Setting{required("bridge", "bridge", "The bridge, on each node.")}},
 				{Name: "qinq", Doc: "VLANs within a VLAN of a bridge.", Settings: []settings.Setting{
@@ -40,14 +52,14 @@ var (
 					{Name: "protocol", Key: "vlan-protocol", Place: settings.Whole{}, Form: settings.Choice("802.1q", "802.1ad"), Absent: types.StringValue("802.1q"), Doc: "The outer VLAN's protocol. The default is `802.1q`."},
 				}},
 				{Name: "vxlan", Doc: "Tunnels between nodes.", Settings: []settings.Setting{
-					{Name: "peers", Key: "peers", Place: settings.Whole{}, Source: settings.Required, Form: settings.TextSet{Spelling: settings.NameList}, Doc: "The nodes' addresses."},
+					{Name: "peers", Key: "peers", Place: settings.Whole{}, Source: settings.Required, Form: peerAddresses, Doc: "The nodes' addresses."},
 					{Name: "port", Key: "vxlan-port", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 65535}, Absent: types.Int64Value(4789), Doc: "The tunnels' port. The default is 4789."},
 				}},
 				{Name: "evpn", Doc: "Routed tunnels between nodes.", Settings: []settings.Setting{
 					required("controller", "controller", "The `proxmox_sdn_controller`."),
 					{Name: "vrf_vxlan", Key: "vrf-vxlan", Place: settings.Whole{}, Source: settings.Required, Form: settings.Integer{Least: 1, Most: 16777215}, Doc: "The VXLAN id of the routing between the zone's networks."},
 					{Name: "exit_nodes", Key: "exitnodes", Place: settings.Whole{}, Form: nodeNames, Doc: "The nodes through which the zone reaches the world."},
-					text("primary_exit_node", "exitnodes-primary", "The one of them that is used while it is there."),
+					checked(text("primary_exit_node", "exitnodes-primary", "The one of them that is used while it is there."), nodeName),
 				}},
 			},
 		},
@@ -55,19 +67,21 @@ var (
 	sdnController = objects.Kind{
 		Name: "sdn_controller", Noun: "SDN controller", ID: "{name}",
 		Doc:  "What exchanges routes, of one type: configure just that group." + waits,
-		List: "/cluster/sdn/controllers", Item: "/cluster/sdn/controllers/{controller}", Guarded: true,
+		List: "/cluster/sdn/controllers", Item: "/cluster/sdn/controllers/{controller}", Guarded: true, Deletion: controllerDeletion,
 		Types: []string{"evpn", "bgp", "isis"},
 		Settings: settings.Group{
-			Settings: []settings.Setting{sdnName("controller", "The controller's name.")},
+			Settings: []settings.Setting{sdnName("controller", controllerName, "The controller's name: 2 to 64 letters, digits, `-` and `_`.")},
 			Groups: []*settings.Group{
-				{Name: "evpn", Doc: "Routes of EVPN zones.", Settings: []settings.Setting{asn, peers}},
+				{Name: "evpn", Doc: "Routes of EVPN zones. A cluster can have one such controller.", Settings: []settings.Setting{asn, peers}},
 				{Name: "bgp", Doc: "Routes of a node to others, by BGP.", Settings: []settings.Setting{
-					fixed("node", "node", "The node."), asn, peers,
+					controllerNode, asn, peers,
 					{Name: "external", Key: "ebgp", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether the peers are of other autonomous systems."},
 				}},
 				{Name: "isis", Doc: "Routes of a node to others, by IS-IS.", Settings: []settings.Setting{
-					fixed("node", "node", "The node."), required("domain", "isis-domain", "The domain."), required("network_entity", "isis-net", "The node's title, such as `47.0023.0000.0000.0001.00`."),
-					{Name: "interfaces", Key: "isis-ifaces", Place: settings.Whole{}, Source: settings.Required, Form: settings.TextSet{Spelling: settings.NameList}, Doc: "The node's interfaces."},
+					controllerNode, required("domain", "isis-domain", "The domain."),
+					checked(required("network_entity", "isis-net", "The node's title, such as `47.0023.0000.0000.0001.00`."),
+						settings.Matching(`[0-9a-fA-F]{2}(\.[0-9a-fA-F]{4}){3,9}\.[0-9a-fA-F]{2}`, "a network entity title, such as 47.0023.0000.0000.0001.00")),
+					{Name: "interfaces", Key: "isis-ifaces", Place: settings.Whole{}, Source: settings.Required, Form: requiredSet(interfaceFormat), Doc: "The node's interfaces."},
 				}},
 			},
 		},
@@ -75,15 +89,18 @@ var (
 	sdnVNet = objects.Kind{
 		Name: "sdn_vnet", Noun: "VNet", ID: "{name}",
 		Doc:  "A network of a zone. Once it is applied, guests are attached to it as to a bridge of its name." + waits,
-		List: "/cluster/sdn/vnets", Item: "/cluster/sdn/vnets/{vnet}", Guarded: true,
-		Check: func(_ context.Context, change *objects.Change) {
-			change.Client.View.Expect("bridge", change.Plan.Text("name"))
-		},
+		List: vnetsPath, Item: vnetsPath + "/{vnet}", Guarded: true,
+		Check: checkVNet, Deletion: vnetDeletion,
 		Settings: settings.Group{Settings: []settings.Setting{
-			sdnName("vnet", "The network's name: up to eight letters and digits. No node may have a bridge of that name."),
-			required("zone", "zone", "The zone."),
-			text("alias", "alias", "A longer name."),
-			{Name: "tag", Key: "tag", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 16777215}, Doc: "The VLAN, or the VXLAN id. All zones but simple ones want one."},
+			sdnName("vnet", shortName, "The network's name: two to eight letters and digits. No node may have a bridge of that name."),
+			checked(required("zone", "zone", "The zone. It cannot change while the VNet has subnets."), sdnReference),
+			{
+				Name: "alias", Key: "alias", Place: settings.Whole{}, Doc: "A longer name, of at most 256 ASCII characters. Proxmox VE loses an alias with other letters.",
+				Form: settings.Text{Stored: settings.OneLine | settings.ASCII, Formats: []settings.Format{
+					settings.Matching(`[(-_a-z \t]{1,256}`, "at most 256 characters, and free of ! \" # $ % & ' ` { | } ~"),
+				}},
+			},
+			{Name: "tag", Key: "tag", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 16777215}, Doc: "The VLAN, or the VXLAN id. Required in `vlan`, `vxlan` and `evpn` zones; a `simple` zone has none."},
 			{Name: "vlan_aware", Key: "vlanaware", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether guests may use VLANs of their own in it."},
 			{Name: "isolate_ports", Key: "isolate-ports", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether guests on one node are kept from reaching each other."},
 		}},
@@ -91,14 +108,28 @@ var (
 )
 
 var (
-	sdnID = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9]{0,7}$`)
+	shortName      = stringvalidator.RegexMatches(regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9]{1,7}$`), "must be two to eight letters and digits, beginning with a letter")
+	controllerName = stringvalidator.RegexMatches(regexp.MustCompile(`^[a-zA-Z][\w-]{0,62}[a-zA-Z0-9]$`),
+		"must be 2 to 64 letters, digits, - and _, beginning with a letter and ending with a letter or a digit")
+	sdnReference   = settings.Matching(`[a-zA-Z][a-zA-Z0-9]{1,7}`, "a name of two to eight letters and digits")
+	pluginName     = settings.Matching(`[a-zA-Z][a-zA-Z0-9]+`, "at least two letters and digits, beginning with a letter")
+	controllerNode = checked(fixed("node", "node", "The node."), nodeName)
+	peerAddresses  = requiredSet(settings.Accepting(func(text string) bool { return net.ParseIP(text) != nil }, "an IP address"))
+
 	asn   = settings.Setting{Name: "asn", Key: "asn", Place: settings.Whole{}, Source: settings.Required, Form: settings.Integer{Least: 1, Most: 4294967295}, Doc: "The autonomous system's number."}
-	peers = settings.Setting{Name: "peers", Key: "peers", Place: settings.Whole{}, Source: settings.Required, Form: settings.TextSet{Spelling: settings.NameList}, Doc: "Addresses of those it exchanges routes with."}
+	peers = settings.Setting{Name: "peers", Key: "peers", Place: settings.Whole{}, Source: settings.Required, Form: peerAddresses, Doc: "Addresses of those it exchanges routes with."}
 )
 
-func sdnName(key, doc string) settings.Setting {
+// requiredSet is a set that PVE rejects where it is empty.
+func requiredSet(format settings.Format) settings.TextSet {
+	set := setOf(settings.NameList, format)
+	set.Validators = []validator.Set{setvalidator.SizeAtLeast(1), setvalidator.ValueStringsAre(notBlank)}
+	return set
+}
+
+func sdnName(key string, form validator.String, doc string) settings.Setting {
 	return settings.Setting{
 		Name: "name", Key: key, Place: settings.Whole{}, Source: settings.Required, Fixed: true, Doc: doc,
-		Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(sdnID, "must be up to eight letters and digits, beginning with a letter")}},
+		Form: settings.Text{Validators: []validator.String{form}},
 	}
 }

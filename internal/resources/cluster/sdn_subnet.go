@@ -22,9 +22,10 @@ var sdnSubnet = objects.Kind{
 	Name: "sdn_subnet", Noun: "SDN subnet", ID: "{vnet}/{cidr}",
 	Doc:  "The addresses of a VNet." + waits,
 	List: subnetsPath, Item: subnetPath, Lines: []string{"dhcp-range"}, Guarded: true,
-	Calls: &objects.Calls{Read: readSubnets, Write: writeSubnet, Delete: deleteSubnet},
+	Calls:    &objects.Calls{Read: readSubnets, Write: writeSubnet, Delete: deleteSubnet},
+	Validate: validateSubnet, Check: checkSubnet, Deletion: subnetDeletion,
 	Settings: settings.Group{Settings: []settings.Setting{
-		{Name: "vnet", Key: "vnet", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{}, Doc: "The `proxmox_sdn_vnet` that it is of."},
+		{Name: "vnet", Key: "vnet", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{Validators: []validator.String{shortName}}, Doc: "The `proxmox_sdn_vnet` that it is of."},
 		{Name: "cidr", Key: "cidr", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{}, Doc: "The addresses, such as `10.10.0.0/24`."},
 		{
 			Name: "gateway", Key: "gateway", Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{framework.IP()}},
@@ -34,7 +35,10 @@ var sdnSubnet = objects.Kind{
 			Name: "snat", Key: "snat", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
 			Doc: "Whether guests reach the world under the node's address. Default: `false`.",
 		},
-		{Name: "dns_zone_prefix", Key: "dnszoneprefix", Place: settings.Whole{}, Form: settings.Text{}, Doc: "What stands before the zone's domain in the names of guests."},
+		{
+			Name: "dns_zone_prefix", Key: "dnszoneprefix", Place: settings.Whole{}, Form: settings.Text{Formats: []settings.Format{settings.Matching(hostName, "a DNS name")}},
+			Doc: "What comes before the zone's domain in the names of guests.",
+		},
 		{Name: "dhcp_dns_server", Key: "dhcp-dns-server", Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{framework.IP()}}, Doc: "The name server that guests are told by DHCP."},
 		{Name: "dhcp_ranges", Key: "dhcp-range", Place: settings.Whole{}, Form: settings.Items{Of: &dhcpRange}, Doc: "The addresses that are given out by DHCP."},
 	}},

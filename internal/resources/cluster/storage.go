@@ -1,32 +1,34 @@
 package cluster
 
 import (
-	"context"
-	"maps"
 	"math"
 	"path"
+	"regexp"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/framework/objects"
 	"terraform-provider-proxmox/internal/framework/settings"
-	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/textfile"
 )
+
+const storagesPath = "/storage"
 
 var storage = objects.Kind{
 	Name: "storage", Noun: "storage", ID: "{name}",
-	Doc: "A storage of the cluster, of one type: configure just that group. Deleting it deletes the entry in Proxmox VE and nothing that is on the storage; " +
-		"guests that have volumes there lose sight of them, so that the plan names those.",
-	List: "/storage", Item: "/storage/{storage}", Guarded: true, Scope: "storage",
-	Types: []string{"dir", "nfs", "cifs", "lvm", "lvmthin", "zfspool", "btrfs", "pbs", "cephfs", "rbd", "iscsi", "esxi"},
-	Check: checkStorage,
+	Doc: "A storage of the cluster, of one type: configure just that group.\n\n" +
+		"Destroying or replacing it deletes no volume and no backup. Proxmox VE does delete its password or keyring, its ACL entries and its place in pools, " +
+		"and guests with volumes there do not start: the plan names all of these. " +
+		"It also **erases the encryption key** of a `pbs` storage, so that is refused unless `allow_encryption_key_deletion` is set.",
+	List: storagesPath, Item: storagesPath + "/{storage}", Guarded: true, Scope: "storage",
+	Types:    []string{"dir", "nfs", "cifs", "lvm", "lvmthin", "zfspool", "btrfs", "pbs", "cephfs", "rbd", "iscsi", "esxi"},
+	Validate: validateStorage, Check: checkStorage, Sent: sendStorage, Deletion: storageDeletion,
 	Settings: settings.Group{
 		Settings: []settings.Setting{
 			{
@@ -34,60 +36,78 @@ var storage = objects.Kind{
 				Form: settings.Text{Validators: []validator.String{framework.StorageName()}}, Doc: "The storage's name.",
 			},
 			{
-				Name: "content", Key: "content", Place: settings.Whole{}, Kept: true, Doc: "What it may hold. Proxmox VE chooses by the type unless set.",
-				Form: settings.TextSet{Spelling: settings.NameList, Words: []string{"images", "rootdir", "vztmpl", "iso", "backup", "snippets", "import"}, Validators: atLeastOne},
+				Name: "content", Key: "content", Place: settings.Whole{}, Kept: true,
+				Doc:  "What it may hold, of the content types that its type supports. The default depends on the type. `none` keeps guests off an `iscsi` storage that is the `base` of an `lvm` one.",
+				Form: settings.TextSet{Spelling: settings.NameList, Words: []string{"images", "rootdir", "vztmpl", "iso", "backup", "snippets", "import", "none"}, Validators: atLeastOne},
 			},
 			{Name: "nodes", Key: "nodes", Place: settings.Whole{}, Form: nodeNames, Doc: "The only nodes that have it; all unless set."},
 			{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether it can be used. The default is `true`."},
 			{
 				Name: "shared", Key: "shared", Place: settings.Whole{}, Form: settings.Boolean{}, Kept: true,
-				Doc: "Whether all nodes see the same there, though its type does not say so: a `dir` on a cluster file system, an `lvm` on a SAN. It makes nothing shared.",
+				Doc: "Whether all nodes see the same there, though its type does not say so: a `dir` on a cluster file system, an `lvm` on a SAN. It makes nothing shared. " +
+					"For `dir`, `btrfs`, `lvm` and `esxi`; network storages are always shared, `lvmthin` and `zfspool` never.",
 			},
 			{
 				Name: "max_protected_backups", Key: "max-protected-backups", Place: settings.Whole{}, Form: settings.Integer{Least: -1, Most: math.MaxInt32},
-				Doc: "How many protected backups each guest may have there; -1 is any number. Unless set 5, and any number for who may allocate storages.",
+				Doc: "How many protected backups each guest may have there; -1 is any number. Defaults to 5, and to any number for who may allocate storages. For types that can hold backups.",
 			},
 			{
 				Name: "preallocation", Key: "preallocation", Place: settings.Whole{}, Form: settings.Choice("off", "metadata", "falloc", "full"), Absent: types.StringValue("metadata"),
-				Doc: "How much of a new disk file is allocated at once. The default is `metadata`.",
+				Doc: "How much of a new disk file is allocated at once. Defaults to `metadata`. For `dir`, `btrfs`, `nfs` and `cifs`.",
+			},
+			{
+				Name: "allow_encryption_key_deletion", Source: settings.Local, Form: settings.Boolean{},
+				Doc: "Allows destroying or replacing a `pbs` storage that has an encryption key. Proxmox VE erases the key, and without a copy of " +
+					"`/etc/pve/priv/storage/<name>.enc` no backup made with it can be restored. Before a destroy, apply this first.",
 			},
 		},
 		Groups: []*settings.Group{
-			{Name: "retention", Settings: retention, Doc: "How many backups of each guest are kept there, unless a backup job says otherwise."},
+			{Name: "retention", Settings: retention, Doc: "How many backups of each guest are kept there, unless a backup job sets its own. For types that can hold backups."},
 			{Name: "dir", Doc: "A folder of the nodes.", Settings: []settings.Setting{
 				folder,
-				{Name: "mountpoint", Key: "is_mountpoint", Place: settings.Whole{}, Form: settings.Text{}, Doc: "`yes`, or the path, where something has to be mounted there for it to be used. Otherwise an empty folder fills the node's own disk."},
+				{Name: "mountpoint", Key: "is_mountpoint", Place: settings.Whole{}, Form: settings.Text{Stored: sectionText}, Doc: "`yes`, or the path, where something has to be mounted there for it to be used. Otherwise an empty folder fills the node's own disk."},
 				{Name: "create_path", Key: "create-base-path", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Doc: "Whether the folder is made where it is missing. The default is `true`."},
 			}},
 			{Name: "nfs", Doc: "An NFS export.", Settings: []settings.Setting{
-				fixed("server", "server", "Name or address of the server."), fixed("export", "export", "The path that it exports."), mountOptions,
+				storageServer, absolute(fixed("export", "export", "The path that it exports.")), mountOptions,
 			}},
 			{Name: "cifs", Doc: "A share of Windows or Samba.", Settings: append([]settings.Setting{
-				fixed("server", "server", "Name or address of the server."), fixed("share", "share", "The name of the share."),
-				text("username", "username", "Who signs in; a guest unless set."), text("domain", "domain", "The user's domain."),
+				storageServer, fixed("share", "share", "The name of the share."),
+				text("username", "username", "Who signs in; a guest unless set."), checked(text("domain", "domain", "The user's domain."), settings.Matching(`.{1,256}`, "at most 256 bytes long")),
 				{Name: "smb_version", Key: "smbversion", Place: settings.Whole{}, Form: settings.Choice("default", "2.0", "2.1", "3", "3.0", "3.11"), Absent: types.StringValue("default"), Doc: "The version of the protocol."},
-				text("folder", "subdir", "A folder of the share that is used in place of all of it."), mountOptions,
+				absolute(text("folder", "subdir", "A directory of the share that is used in place of all of it, such as `/pve`.")), mountOptions,
 			}, secret("password", "password", "The user's password")...)},
 			{Name: "lvm", Doc: "A volume group.", Settings: []settings.Setting{
-				fixed("volume_group", "vgname", "The volume group's name."),
+				volumeGroup,
+				{
+					Name: "base", Key: "base", Place: settings.Whole{}, Fixed: true, Kept: true,
+					Form: settings.Text{Stored: sectionText, Formats: []settings.Format{settings.Matching(`[a-zA-Z][\w.-]*:\S+`, "a volume id, such as san:0.0.1.scsi-3600")}},
+					Doc: "The LUN of an `iscsi` storage that the volume group is on, as a volume id. Proxmox VE activates it first, and **creates the volume group on it** unless it is there. " +
+						"Changing it forces replacement; removing it changes nothing.",
+				},
 				{Name: "wipe_removed", Key: "saferemove", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether volumes are overwritten when they are deleted."},
 			}},
 			{Name: "lvmthin", Doc: "A thin pool.", Settings: []settings.Setting{
-				fixed("volume_group", "vgname", "The volume group's name."), fixed("thin_pool", "thinpool", "The pool's name."),
+				volumeGroup, checked(fixed("thin_pool", "thinpool", "The pool's name."), lvmName),
 			}},
 			{Name: "zfspool", Doc: "A ZFS pool, or a file system in it.", Settings: []settings.Setting{
 				fixed("pool", "pool", "The pool, such as `tank/guests`."),
-				{Name: "block_size", Key: "blocksize", Place: settings.Whole{}, Form: settings.Text{}, Kept: true, Doc: "The block size of VMs' disks, such as `16k`."},
+				{Name: "block_size", Key: "blocksize", Place: settings.Whole{}, Form: settings.Text{Stored: sectionText}, Kept: true, Doc: "The block size of VMs' disks, such as `16k`."},
 				{Name: "thin", Key: "sparse", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether disks take room only as they are written."},
 			}},
 			{Name: "btrfs", Doc: "A folder on a Btrfs file system.", Settings: []settings.Setting{folder}},
 			{Name: "pbs", Doc: "A datastore of a Proxmox Backup Server.", Settings: append([]settings.Setting{
-				fixed("server", "server", "Name or address of the server."), fixed("datastore", "datastore", "The datastore's name."),
+				storageServer, fixed("datastore", "datastore", "The datastore's name."),
 				text("namespace", "namespace", "The namespace in it."), port(8007), required("username", "username", "The user or the token, such as `backup@pbs!pve`."),
-				text("fingerprint", "fingerprint", "The SHA-256 fingerprint of the server's certificate, where no authority vouches for it."),
+				{
+					Name: "fingerprint", Key: "fingerprint", Place: settings.Whole{}, Form: normalized{normalize: textfile.Fingerprint},
+					Doc: "The SHA-256 fingerprint of the server's certificate, where no authority vouches for it. It may be given as `openssl` prints it.",
+				},
 			}, secret("password", "password", "The user's password, or the token's secret")...)},
 			{Name: "cephfs", Doc: "A Ceph file system.", Settings: append([]settings.Setting{
-				monitors, text("username", "username", "The Ceph user; `admin` unless set."), text("file_system", "fs-name", "The file system's name, where there are several."), text("folder", "subdir", "The folder that is used."),
+				monitors, text("username", "username", "The Ceph user; `admin` unless set."),
+				checked(text("file_system", "fs-name", "The file system's name, where there are several."), configName),
+				absolute(text("folder", "subdir", "The directory that is used, such as `/pve`.")),
 			}, secret("keyring", "keyring", "The user's secret")...)},
 			{Name: "rbd", Doc: "A Ceph pool for disks.", Settings: append([]settings.Setting{
 				text("pool", "pool", "The pool; `rbd` unless set."), monitors, text("username", "username", "The Ceph user; `admin` unless set."),
@@ -95,10 +115,11 @@ var storage = objects.Kind{
 				{Name: "kernel", Key: "krbd", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether the kernel maps the disks, as containers' always are."},
 			}, secret("keyring", "keyring", "The user's keyring")...)},
 			{Name: "iscsi", Doc: "The disks of an iSCSI target, as they are: usually an `lvm` storage is put on one.", Settings: []settings.Setting{
-				fixed("portal", "portal", "Address of the portal, with its port where that is not 3260."), fixed("target", "target", "The target's name."),
+				checked(fixed("portal", "portal", "Address of the portal, with its port where that is not 3260."), portal),
+				fixed("target", "target", "The target's name."),
 			}},
 			{Name: "esxi", Doc: "A VMware ESXi host, from which VMs are imported.", Settings: append([]settings.Setting{
-				required("server", "server", "Name or address of the host."), required("username", "username", "Who signs in."), port(443),
+				checked(required("server", "server", "Name or address of the host."), hostOrAddress), required("username", "username", "Who signs in."), port(443),
 				{Name: "skip_certificate_check", Key: "skip-cert-verification", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether its certificate is taken unseen."},
 			}, secret("password", "password", "The user's password")...)},
 		},
@@ -106,29 +127,78 @@ var storage = objects.Kind{
 }
 
 var (
-	nodeNames = settings.TextSet{Spelling: settings.NameList}
+	nodeNames     = setOf(settings.NameList, nodeName)
+	nodeName      = settings.Matching(hostLabel, "the name of a node")
+	portal        = settings.Matching(hostAndPort, "a host name or an address, with or without a port")
+	hostOrAddress = settings.Matching(hostName+"|"+ipv6Address, "a host name or an IP address")
+	configName    = settings.Matching(`[a-zA-Z][\w-]+`, "a name of at least two ASCII letters, digits, - and _ that begins with a letter")
+	lvmName       = settings.Matching(`[a-zA-Z0-9][\w.-]*[a-zA-Z0-9]`, "an LVM name of at least two ASCII letters, digits and - _ . that begins and ends with a letter or a digit")
+	storageServer = checked(fixed("server", "server", "Name or address of the server."), hostOrAddress)
+	volumeGroup   = checked(fixed("volume_group", "vgname", "The volume group's name."), lvmName)
 	// folder is kept without slashes that say nothing.
 	folder = settings.Setting{
 		Name: "path", Key: "path", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Doc: "The folder.",
-		Form: settings.Text{Fold: path.Clean, Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
+		Form: settings.Text{Stored: sectionText, Fold: path.Clean, Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
 	}
+	notBlank = stringvalidator.RegexMatches(regexp.MustCompile(`[^\s\pZ]`), "must not be empty")
 	// atLeastOne is wanted where PVE takes none for its default, or for a mistake.
 	atLeastOne   = []validator.Set{setvalidator.SizeAtLeast(1)}
-	mountOptions = text("options", "options", "Options for the mount, such as `vers=4.2`.")
+	mountOptions = checked(text("options", "options", "Options for the mount, such as `vers=4.2`."), settings.Matching(`[^\s\x{85}\x{a0}]+`, "mount options with commas between them, and no blanks"))
 	monitors     = settings.Setting{
-		Name: "monitors", Key: "monhost", Place: settings.Whole{}, Form: settings.TextSet{Spelling: settings.NameList},
+		Name: "monitors", Key: "monhost", Place: settings.Whole{}, Form: setOf(settings.NameList, portal),
 		Doc: "Addresses of the monitors of a Ceph cluster elsewhere; none for the nodes' own.",
 	}
 )
 
+// The forms of hosts, as regular expressions.
+const (
+	hostLabel   = `[a-zA-Z0-9](?:[a-zA-Z0-9-]*[a-zA-Z0-9])?`
+	hostName    = hostLabel + `(?:\.` + hostLabel + `)*`
+	ipv6Address = `[0-9a-fA-F]*:[0-9a-fA-F]*:[0-9a-fA-F:.]*`
+	hostAndPort = `(?:[a-zA-Z0-9.-]+|\[[0-9a-zA-Z:.-]+\])(?::\d+)?|` + ipv6Address + `(?:\.\d+)?`
+)
+
+// sectionText is how storage.cfg and the files of SDN store a value.
+const sectionText = settings.OneLine | settings.Bytes
+
+// normalized is a text that is sent, and compared, in one of its spellings.
+type normalized struct {
+	settings.Text
+	normalize func(string) string
+}
+
+// Print writes PVE's text.
+func (f normalized) Print(value attr.Value) string { return f.normalize(f.Text.Print(value)) }
+
+// Same reports whether two values mean one thing.
+func (f normalized) Same(a, b attr.Value) bool { return f.Print(a) == f.Print(b) }
+
+// checked is a text setting with one more format.
+func checked(s settings.Setting, format settings.Format) settings.Setting {
+	form, _ := s.Form.(settings.Text)
+	form.Formats = slices.Concat(form.Formats, []settings.Format{format})
+	s.Form = form
+	return s
+}
+
+// setOf is a set of texts of one format.
+func setOf(spelling settings.ListSpelling, format settings.Format) settings.TextSet {
+	return settings.TextSet{Spelling: spelling.As(settings.OneLine, format)}
+}
+
+// absolute is a text setting that is a path below the root.
+func absolute(s settings.Setting) settings.Setting {
+	return checked(s, settings.Matching(`/[^;()](?s:.*)`, "an absolute path other than /"))
+}
+
 // text is a setting that is one text.
 func text(name, key, doc string) settings.Setting {
-	return settings.Setting{Name: name, Key: key, Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtLeast(1)}}, Doc: doc}
+	return settings.Setting{Name: name, Key: key, Place: settings.Whole{}, Form: settings.Text{Stored: sectionText, Validators: []validator.String{stringvalidator.LengthAtLeast(1)}}, Doc: doc}
 }
 
 func required(name, key, doc string) settings.Setting {
 	s := text(name, key, doc)
-	s.Source = settings.Required
+	s.Source, s.Form = settings.Required, settings.Text{Stored: sectionText, Validators: []validator.String{notBlank}}
 	return s
 }
 
@@ -149,54 +219,4 @@ func secret(name, key, doc string) []settings.Setting {
 		{Name: name + "_wo", Key: key, Source: settings.Secret, Form: settings.Text{}, Doc: doc + ", write-only: it is in no state and no plan."},
 		{Name: name + "_wo_version", Source: settings.Local, Form: settings.Integer{}, Doc: "Change it to send `" + name + "_wo` again."},
 	}
-}
-
-// checkStorage warns of guests whose volumes go out of sight with a storage. One that is
-// made or changed may be used in the same run.
-func checkStorage(ctx context.Context, c *objects.Change) {
-	if c.Plan.Exists() {
-		c.Client.View.Expect("storage", c.Plan.Text("name"), c.Plan.List("nodes")...)
-		return
-	}
-	name := c.State.Text("name")
-	guests, err := guestsOn(ctx, c.Client, name)
-	if err != nil {
-		framework.AddWarning(c.Diags, "see whether guests have volumes on storage "+name+", which they lose sight of", err)
-		return
-	}
-	if len(guests) > 0 {
-		c.Diags.AddWarning("Guests have volumes on storage "+name,
-			"Nothing on it is deleted, but these guests lose sight of what they have there, and do not start without: "+strings.Join(guests, ", ")+".")
-	}
-}
-
-// guestsOn are the ids of the guests that have volumes on a storage, as far as a node sees it.
-func guestsOn(ctx context.Context, client *proxmox.Client, storage string) ([]string, error) {
-	nodes, err := client.View.Nodes(ctx)
-	if err != nil {
-		return nil, err
-	}
-	found := map[string]bool{}
-	for _, node := range nodes {
-		if !node.Online() {
-			continue
-		}
-		storages, err := client.View.Storages(ctx, node.Node)
-		if err != nil {
-			return nil, err
-		}
-		if !slices.ContainsFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == storage && bool(s.Active) }) {
-			continue
-		}
-		volumes, err := client.Storage.Content(ctx, node.Node, storage, "")
-		if err != nil {
-			return nil, err
-		}
-		for _, volume := range volumes {
-			if volume.VMID != 0 && volume.Content != "backup" {
-				found[strconv.Itoa(int(volume.VMID))] = true
-			}
-		}
-	}
-	return slices.Sorted(maps.Keys(found)), nil
 }
