@@ -16,17 +16,22 @@ func DeleteVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 		if tried.Delete = slots(own.Config()); len(tried.Delete) == 0 {
 			return nil
 		}
-		volumes, err := c.Gate.OwnVolumes(ctx, own, tried.Delete...)
-		if err != nil {
-			return err
-		}
-		upid, err := c.VMs.DeleteVolumes(ctx, volumes)
-		if err == nil {
-			_, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{})
-		}
-		return err
+		return deleteVolumes(ctx, c, own, tried)
 	})
 	return revertRejected(ctx, c, guest, before, tried, err)
+}
+
+// deleteVolumes makes a change whose deleted keys are volumes, and waits for it.
+func deleteVolumes(ctx context.Context, c *proxmox.Client, own *proxmox.Owned, update proxmox.ConfigUpdate) error {
+	volumes, err := c.Gate.OwnVolumes(ctx, own, update.Delete...)
+	if err != nil {
+		return err
+	}
+	upid, err := c.VMs.DeleteVolumes(ctx, volumes, update.Set)
+	if err == nil {
+		_, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{})
+	}
+	return err
 }
 
 // UnusedSlotsOf picks the unused slots that hold some volumes, for [DeleteVolumes].

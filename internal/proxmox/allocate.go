@@ -264,6 +264,13 @@ func (a *Allocator) Refuse(vmid int) {
 	a.refused[vmid] = true
 }
 
+// Retire keeps the id of a guest that this process has destroyed from being given out again.
+func (a *Allocator) Retire(vmid int) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.refused[vmid], a.mark = true, max(a.mark, vmid)
+}
+
 // IsOurs reports whether this process made the guest, or is making it.
 func (a *Allocator) IsOurs(vmid int) bool {
 	a.mu.Lock()

@@ -155,6 +155,9 @@ func (o *Owned) Config() *GuestConfig {
 	return o.config
 }
 
+// Spent reports whether the permission was used for a call.
+func (o *Owned) Spent() bool { return o.permission.spent.Load() }
+
 // Node is where the guest is.
 func (o *Owned) Node() string { return o.permission.grant.node }
 
@@ -227,4 +230,12 @@ func permit(seen grant, config *GuestConfig) *Owned {
 // Refusal is the [*OwnershipError] for what was seen.
 func (g *Gate) Refusal(guest Guest, s Sight) error {
 	return &OwnershipError{Standing: s.standing, Kind: guest.GuestKind(), VMID: guest.VMID, Node: s.node, UID: guest.UID, Detail: s.detail}
+}
+
+// Permission is that for one call with a digest, nil of no completion.
+func (c *Completion) Permission() *Owned {
+	if c == nil {
+		return nil
+	}
+	return c.own
 }

@@ -81,13 +81,16 @@ func (s *VMService) MoveDisk(ctx context.Context, volume *OwnedVolume, storage, 
 	return s.task(ctx, own, http.MethodPost, []string{"move_disk"}, params, digested)
 }
 
-// DeleteVolumes removes disks, attached or unused, and deletes their volumes.
-func (s *VMService) DeleteVolumes(ctx context.Context, volumes *OwnedVolumes) (codec.UPID, error) {
+// DeleteVolumes removes disks, attached or unused, and deletes their volumes. The same call sets
+// the keys of set, which may be nil.
+func (s *VMService) DeleteVolumes(ctx context.Context, volumes *OwnedVolumes, set map[string]string) (codec.UPID, error) {
 	own, slots := volumes.open()
-	params, err := ConfigUpdate{Delete: slots}.params()
+	params, err := ConfigUpdate{Delete: slots, Set: set}.params()
 	if err != nil {
 		return codec.UPID{}, err
 	}
-	params.Set("force", codec.FormatBool(true))
+	if len(slots) > 0 {
+		params.Set("force", codec.FormatBool(true))
+	}
 	return s.task(ctx, own, http.MethodPost, []string{"config"}, params, digested)
 }

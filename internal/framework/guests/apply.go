@@ -58,6 +58,8 @@ type Apply struct {
 	made bool
 	// permission was granted and not used yet.
 	permission *proxmox.Owned
+	// unspent is that of the last configuration write, where it had nothing to change.
+	unspent *proxmox.Owned
 	// completion can be made along with the first start; nil where there was none.
 	completion *proxmox.Completion
 	// reached is the power that the apply brought the guest to; "" where it did

@@ -23,7 +23,10 @@ func (a *Apply) Result(ctx context.Context, finished bool) settings.Document {
 	if a.Latest != nil {
 		r.Values = Wanted(a.Latest)
 	}
-	state.Put(r.Object(a.Kind.Table, "", a.Plan.Object()))
+	if a.Latest != nil && a.Defaults.ReportInherited {
+		a.Kind.inherit(state, a.Latest, attr.Value.IsUnknown)
+	}
+	state.Put(r.Object(a.Kind.Table, "", state.Object()))
 	a.unread = r.Err()
 	if a.Latest != nil {
 		a.Kind.report(state, a.Latest, true)
@@ -31,6 +34,7 @@ func (a *Apply) Result(ctx context.Context, finished bool) settings.Document {
 	} else {
 		a.saveUnread(state)
 	}
+	a.Kind.reportDeprecated(state, a.Plan.Values["network"])
 	state.Values["vmid"] = types.Int64Value(int64(a.Guest.VMID))
 	state.Values["uid"] = types.StringValue(a.Guest.UID)
 	state.Values["provisioned"], state.Values["marked"] = types.BoolValue(finished), types.BoolValue(true)

@@ -34,7 +34,11 @@ func Wanted(config *proxmox.GuestConfig) map[string]string {
 // Configure writes the configuration. What PVE refuses, or a node does not know,
 // is the caller's to judge by the error.
 func (a *Apply) Configure(ctx context.Context, build func(*proxmox.GuestConfig) (proxmox.ConfigUpdate, error)) error {
-	before, err := lifecycle.Configure(ctx, a.Client, a.Guest, a.Spend(), build)
+	own := a.Spend()
+	before, err := lifecycle.Configure(ctx, a.Client, a.Guest, own, build)
+	if a.unspent = nil; own != nil && !own.Spent() {
+		a.unspent = own
+	}
 	if before != nil {
 		a.note(before)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -101,6 +102,7 @@ func (r *Resource) planDestroy(ctx context.Context, req resource.ModifyPlanReque
 		diags.AddError(summary, "It is protected. Set protection = false and apply that first.")
 	}
 	if client != nil {
+		r.NoteDestroyed("guest", strconv.Itoa(state.Integer("vmid")))
 		r.warnDestroyed(ctx, state, req, diags)
 	}
 	if client == nil || onDestroy(state, "purge") {
@@ -156,7 +158,7 @@ func (k *Kind) unknownDisks(vmid int, values map[string]string, known []string) 
 	for _, slot := range k.volumeSlots(values) {
 		volid := codec.VolumeIn(values[slot])
 		survives := volid == "" || codec.IsForeign(volid, vmid)
-		if !survives && (isDetached(slot) || !slices.Contains(known, slot)) {
+		if !survives && !lifecycle.IsStaged(values[slot]) && (isDetached(slot) || !slices.Contains(known, slot)) {
 			unknown = append(unknown, slot+"="+values[slot])
 		}
 	}

@@ -40,6 +40,9 @@ type Draft struct {
 	Rebuilds bool
 	// Replaces are the attributes for which another guest is made.
 	Replaces path.Paths
+	// Predecessor is the id of the guest that a new one replaces, in the second plan of a
+	// replacement; else 0.
+	Predecessor int
 	// standing is how the guest stood at the last refresh.
 	standing string
 	// sameTags is set where the configured tags differ from the guest's only in a case
@@ -74,6 +77,9 @@ func (r *Resource) BeginPlan(ctx context.Context, req resource.ModifyPlanRequest
 	d.standing, _ = framework.GetPrivate[string](ctx, req.Private, privateStanding, d.Diags)
 	if resp.Diagnostics.HasError() {
 		return ctx, nil, cancel
+	}
+	if d.Creates() {
+		d.Predecessor, _ = framework.GetPrivate[int](ctx, req.Private, privatePlanned, d.Diags)
 	}
 	r.trackReplacement(ctx, d, req, resp)
 	d.sameTags = sameTags(ctx, d.Client, d.Config.Values[tagsName], d.State.Values[tagsName])

@@ -24,6 +24,8 @@ type Refresh struct {
 	Private PrivateState
 	// Importing is set where an imported guest is read for the first time.
 	Importing bool
+	// Inherited is set where settings that are not configured are reported too.
+	Inherited bool
 
 	kind *Kind
 	resp *resource.ReadResponse
@@ -49,7 +51,11 @@ func (r *Resource) BeginRead(ctx context.Context, req resource.ReadRequest, resp
 	if diags.HasError() {
 		return ctx, nil, cancel
 	}
-	return ctx, lookFor(ctx, client, r.Kind, state, resp), cancel
+	f := lookFor(ctx, client, r.Kind, state, resp)
+	if f != nil {
+		f.Inherited = r.Data.Defaults.ReportInherited
+	}
+	return ctx, f, cancel
 }
 
 // lookFor looks for the guest of a state. It returns nil where the state stays as it is:
@@ -122,6 +128,9 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	}
 	f.findPool(ctx, state)
 	state.Put(r.Object(f.kind.Table, "", f.State.Object()))
+	if f.Inherited {
+		f.kind.inherit(state, config, settings.IsNull)
+	}
 	if held := f.State.Values[tagsName]; sameTags(ctx, f.Client, held, state.Values[tagsName]) {
 		state.Values[tagsName] = held
 	}
@@ -140,6 +149,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	}
 	addresses := f.kind.Addresses(ctx, f.Client, config, state, status != PowerStopped && f.Look.Status.Running())
 	f.kind.reportAddresses(state, config, addresses, f.State.Values["addresses"], false)
+	f.kind.reportDeprecated(state, nil)
 	return state
 }
 
@@ -185,7 +195,7 @@ func (f *Refresh) power(ctx context.Context) string {
 // state. PVE names a pool only to who may see it.
 func (f *Refresh) findPool(ctx context.Context, state settings.Document) {
 	held := state.Text("pool")
-	if held == "" && !f.Importing {
+	if held == "" && !f.Importing && !f.Inherited {
 		return
 	}
 	listed, ok, err := f.Client.View.Guest(ctx, f.Guest.VMID)

@@ -91,6 +91,7 @@ func Attributes(w Words) map[string]schema.Attribute {
 				"ipv6": computed.StringList("Its IPv6 addresses, likewise."),
 			}},
 		},
+		macAddresses:      computed.StringMap(Deprecated("`addresses[slot].mac`") + "The MAC address of each network device, by slot."),
 		"ipv4_address":    computed.String("The first IPv4 address in `addresses`; null where there is none."),
 		"ipv6_address":    computed.String("The first IPv6 address in `addresses`; null where there is none."),
 		"reboot_required": computed.StringSet("PVE's configuration keys whose new value waits for the guest's next start."),

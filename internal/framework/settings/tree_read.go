@@ -133,7 +133,9 @@ func (r *Reader) setting(s *Setting, slotKey string, prior attr.Value) attr.Valu
 		return s.Form.Null()
 	case r.Purpose == Owning:
 		return r.own(s, slotKey, prior)
-	case r.Purpose != Importing && IsNull(prior) && s.Source != Reported:
+	case s.IsDerived() && prior != nil:
+		return prior
+	case s.IsDerived(), r.Purpose != Importing && IsNull(prior) && s.Source != Reported && !s.Filled:
 		return s.Form.Null()
 	case r.Purpose == Settling && prior != nil && !prior.IsUnknown(), s.Source == Local && IsKnown(prior):
 		return prior

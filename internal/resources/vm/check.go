@@ -48,6 +48,7 @@ func (d *vmDraft) checkDisk(at path.Path, slot string, disk map[string]attr.Valu
 	case exists && real.IsCDROM():
 		d.Diags.AddAttributeError(at, slot+" is a CD-ROM drive", "The VM has "+slot+"="+real.Text()+". A disk needs another slot.")
 		return
+	case d.replacesDisk(slot):
 	case !exists:
 		d.checkNewDisk(at, slot, disk)
 		return

@@ -24,6 +24,9 @@ func (d *vmDraft) checkVolumes(ctx context.Context, c *guests.Checker) {
 	moves := map[string]path.Path{}
 	d.eachVolume(func(slot string, at path.Path, volume map[string]attr.Value) {
 		real, exists := d.diskInState(slot)
+		if d.replacesDisk(slot) {
+			return
+		}
 		if !exists {
 			d.checkFormat(ctx, c, at, volume, d.storageOfNew(slot))
 			return
@@ -98,7 +101,7 @@ func (d *vmDraft) checkFormat(ctx context.Context, c *guests.Checker, at path.Pa
 
 // keepsRunning reports whether the VM is running while the apply changes it.
 func (d *vmDraft) keepsRunning() bool {
-	stopsFirst := d.Plan.Text("power") == guests.PowerStopped && isUnknown(d.Plan.Values["status"])
+	stopsFirst := d.Plan.Text("power") == guests.PowerStopped && isUnknown(d.Plan.Values["status"]) || d.reinstalls.wanted && !d.Moves()
 	return d.State.Exists() && d.State.Text("status") != guests.PowerStopped && !stopsFirst
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/textfile"
@@ -78,7 +79,11 @@ func (a *vmApply) compare(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, er
 			w.Now[slot] = w.Real[slot] // Removed with its volume, in a call of its own.
 		}
 	}
-	update, err := a.ConfigUpdate(w, config, codec.Marker{UID: a.Guest.UID, VMID: a.Guest.VMID, Creating: a.First})
+	marker := codec.Marker{UID: a.Guest.UID, VMID: a.Guest.VMID, Creating: a.First}
+	if swap, inProgress := lifecycle.SwapOf(config); inProgress {
+		marker = swap.Marker(a.Guest)
+	}
+	update, err := a.ConfigUpdate(w, config, marker)
 	if err != nil {
 		return proxmox.ConfigUpdate{}, err
 	}
@@ -198,8 +203,13 @@ func (a *vmApply) newDisk(config *proxmox.GuestConfig, slot string, planned map[
 	if storage == "" {
 		return "", fmt.Errorf("the new disk %s needs a storage", slot)
 	}
+	return newDrive(storage, size, image, settings.TextOf(planned["format"]))
+}
+
+// newDrive is the property string that creates a disk; image and format may be empty.
+func newDrive(storage, size, image, format string) (string, error) {
 	disk, err := codec.NewVolume(storage, size)
-	for _, property := range [][2]string{{"import-from", image}, {"format", settings.TextOf(planned["format"])}} {
+	for _, property := range [][2]string{{"import-from", image}, {"format", format}} {
 		if property[1] != "" && err == nil {
 			disk, err = settings.Prop{Name: property[0]}.Put(disk, property[1])
 		}

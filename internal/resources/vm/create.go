@@ -11,7 +11,8 @@ import (
 // vmApply is the apply of a VM.
 type vmApply struct {
 	*guests.Apply
-	seed seedWork
+	seed       seedWork
+	reinstalls reinstalls
 	// withoutUpgrade is set once the node turned out not to know ciupgrade.
 	withoutUpgrade bool
 	// writesDrive is whether the last write sets a CD-ROM drive.

@@ -3,6 +3,7 @@ package vm
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,7 +27,7 @@ func (d *vmDraft) planImports() {
 	for slot, disk := range d.Elements("disks") {
 		image, before := disk["import_from"], settings.Fields(held[slot])
 		switch {
-		case before == nil || settings.IsNull(image):
+		case before == nil || settings.IsNull(image) || d.inPlace():
 		case image.IsUnknown():
 			fields := settings.Fields(planned[slot])
 			fields["import_from"] = before["import_from"]
@@ -64,7 +65,10 @@ func (d *vmDraft) usesOfNew() []framework.Use {
 	if d.Creates() && !inherits(d.Plan) {
 		uses = append(uses, framework.Use{Capability: "vm.hardware", Action: "set the new VM's SCSI controller"})
 	}
-	for _, image := range d.freshImages() {
+	for _, image := range slices.Concat(slices.Collect(maps.Values(d.freshImages())), slices.Collect(maps.Values(d.sources))) {
+		if image == "" {
+			continue
+		}
 		storage, _, _ := codec.SplitVolID(image)
 		use := framework.Use{Capability: "vm.import", Action: "make a disk from " + image, Scope: privileges.Scope{"import": {storage}}}
 		if owner := codec.VolumeOwner(image); owner != 0 {

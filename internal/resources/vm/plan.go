@@ -26,6 +26,13 @@ type vmDraft struct {
 	// template is the one that a new guest is made from, or what is in its backup; nil where it
 	// is not known.
 	template *proxmox.GuestConfig
+
+	reinstalls reinstalls
+	// vm is the VM that is reinstalled and reinstallFrom its template, nil for none. sources are
+	// as in [diskSources]; sourcesKnown is set where they depend on no unknown value.
+	vm, reinstallFrom *proxmox.GuestConfig
+	sources           map[string]string
+	sourcesKnown      bool
 }
 
 // ModifyPlan decides what the plan holds, and checks everything that can be
@@ -36,7 +43,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if begun == nil {
 		return
 	}
-	d := &vmDraft{Draft: begun, seed: loadSeedNote(ctx, req.Private, begun.Diags)}
+	d := &vmDraft{Draft: begun, seed: loadSeedNote(ctx, req.Private, begun.Diags), reinstalls: loadReinstalls(ctx, req.Private, begun.Diags)}
 	d.fill(ctx)
 	r.PlanReplacement(ctx, begun, req, resp)
 	if d.NeedsCheck() {
@@ -45,7 +52,8 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 			d.check(ctx, c)
 		}
 	}
-	d.Plan.Save(ctx, &resp.Plan.Raw, d.Diags)
+	d.planInherited()
+	d.Save(ctx, resp)
 }
 
 // fill fills the plan.
@@ -54,17 +62,19 @@ func (d *vmDraft) fill(ctx context.Context) {
 	d.planStorage()
 	d.planSeed(ctx)
 	d.PlanRestore(knowsTemplate(d.State))
-	if d.OnlyImported() {
+	if d.OnlyImported() && !d.reinstalls.unfinished && !d.addsReinstall() {
 		return
 	}
 	d.PlanSettings()
 	d.planTemplate()
 	d.planLinked()
 	if d.Creates() {
+		d.Plan.SetNullAt(reinstallationName)
 		d.planNew()
 		return
 	}
 	d.planImports()
+	d.planReinstall(ctx)
 	d.PlanReported(ctx)
 	d.planBootOrder()
 	d.PlanRestart()
@@ -78,6 +88,7 @@ func (d *vmDraft) check(ctx context.Context, c *guests.Checker) {
 	if !stands || !c.CheckPlaced(ctx, d.uses()) {
 		return
 	}
+	d.checkReinstall(ctx, c)
 	d.checkVolumes(ctx, c)
 	d.checkImages(ctx, c)
 	d.checkImports(ctx, c)
@@ -121,11 +132,11 @@ func (d *vmDraft) planTemplate() {
 	case d.Creates():
 		d.Plan.Values["template"] = config
 	case settings.IsNull(config):
-	case d.Undecided(config):
+	case d.Undecided(config) && !d.inPlace() && !(knowsTemplate(d.State) && expectsTemplate(d.Client)):
 		d.warnUndecided(settings.At("template"), "template")
 	default:
 		d.Plan.Values["template"] = config
-		if knowsTemplate(d.State) && !config.Equal(state) {
+		if knowsTemplate(d.State) && !config.Equal(state) && !d.inPlace() {
 			d.Replaces.Append(settings.At("template"))
 		}
 	}
@@ -134,9 +145,9 @@ func (d *vmDraft) planTemplate() {
 // warnUndecided warns of what a VM is made from that may turn out to be something else. The
 // CLI stops an apply whose plan changes on the way.
 func (d *vmDraft) warnUndecided(at path.Path, ignored string) {
-	d.Diags.AddAttributeWarning(at, "It is not known yet what this is",
-		"The VM stays as it is. If it turns out to be another one than the VM was made from, the apply stops there, and the next plan shows the VM replaced. "+
-			"A VM that is to stay says so: lifecycle { ignore_changes = ["+ignored+"] }.")
+	d.Diags.AddAttributeWarning(at, "The VM's source is unknown until apply, and may force its replacement",
+		"This plan keeps the VM. If the value turns out to differ from what the VM was created from, the next plan replaces the VM, "+
+			"and other changes to it fail in this apply. To plan the replacement now, use -replace. To keep the VM, set lifecycle { ignore_changes = ["+ignored+"] }.")
 }
 
 // knowsTemplate reports whether a state says what the VM was made from, and that this was no
@@ -184,7 +195,7 @@ func (d *vmDraft) storages() map[string]path.Path {
 		wanted[own] = settings.At("storage")
 	}
 	d.eachVolume(func(slot string, at path.Path, volume map[string]attr.Value) {
-storage := volume["storage"]
+		storage := volume["storage"]
 		real, exists := d.diskInState(slot)
 		switch {
 		case settings.IsKnown(storage) && (!exists || real.Storage() != settings.TextOf(storage)):
@@ -209,4 +220,3 @@ func (d *vmDraft) eachVolume(visit func(slot string, at path.Path, volume map[st
 		}
 	}
 }
-

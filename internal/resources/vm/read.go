@@ -33,6 +33,8 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		fillImported(state, f.Look.Config)
 	}
 	state.Values["status"] = types.StringValue(shownStatus(state.Text("status"), state))
+	noteReinstall(ctx, f)
+	readInherited(f, state)
 	readSeed(ctx, f, state)
 	checkDrives(ctx, f, state)
 	f.Save(ctx, state)

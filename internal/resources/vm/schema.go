@@ -26,7 +26,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 	}))
 	maps.Copy(attributes, placeAttributes())
 	maps.Copy(attributes, reportedAttributes())
-	attributes["seed"] = seedAttribute()
+	attributes["seed"], attributes[effectiveName] = seedAttribute(), effectiveAttribute()
 	attributes["timeouts"] = timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true})
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "A virtual machine, cloned from a template, restored from a backup, or made without either, of a disk image or blank disks; grown, configured, seeded with cloud-init and started. " +
@@ -45,7 +45,7 @@ func placeAttributes() map[string]schema.Attribute {
 		"template": schema.Int64Attribute{
 			Optional: true, Computed: true, Validators: []validator.Int64{int64validator.AtLeast(0)},
 			MarkdownDescription: "The vmid of the template to clone, outside the provider's `vmid_range`. Left out, the VM is made without one: its system comes from " +
-				"`import_from` of a disk, from an image in `cdrom`, or over the network. A change makes another guest. " +
+				"`import_from` of a disk, from an image in `cdrom`, or over the network. Changing this destroys and recreates the VM, or with `reinstall` replaces its disks. " +
 				"Not needed once the guest exists; 0 after an import, since PVE does not say what a guest was cloned from.",
 		},
 		"restore_from": guests.RestoreFrom(kind.Kind, "`template`"),
@@ -75,6 +75,7 @@ func reportedAttributes() map[string]schema.Attribute {
 		"addresses_stale": computed.Bool("Whether `addresses` are the last known ones, since the agent that should know them does not answer. " +
 			"Addresses are the agent's, matched to the devices by MAC, so that interfaces of the guest's own (of containers and bridges) do not show; " +
 			"loopback, link-local and multicast addresses are left out. Without an agent they are those that cloud-init was given."),
-		"devices": computed.StringMap("All drives and network devices by slot, as PVE writes them, configured here or not; detached volumes are `unused0` and so on."),
+		reinstallationName: computed.StringMap("What the planned or the last reinstall does to each disk, by slot: `kept` or `replaced`. Null if the VM was never reinstalled."),
+		"devices":          computed.StringMap("All drives and network devices by slot, as PVE writes them, configured here or not; detached volumes are `unused0` and so on."),
 	}
 }

@@ -129,7 +129,7 @@ var table = &settings.Group{
 		guests.RestoreMarker("VM", birthmark),
 	},
 	Groups: []*settings.Group{
-		cpuGroup, memoryGroup, numaGroup, agentGroup, stopGroup, onDestroyGroup, startupGroup, migrationGroup,
+		cpuGroup, memoryGroup, numaGroup, agentGroup, stopGroup, onDestroyGroup, reinstallGroup, startupGroup, migrationGroup,
 		machineGroup, smbiosGroup, efiGroup, tpmGroup, vgaGroup, audioGroup, rngGroup, watchdogGroup,
 		disksGroup, networkGroup, serialGroup, usbGroup, pciGroup, virtiofsGroup, cdromGroup, cloudInitGroup,
 		parallelGroup, sharedMemoryGroup, spiceGroup, sevGroup, tdxGroup,

@@ -37,7 +37,7 @@ var networkGroup = &settings.Group{
 			Doc: "The emulated model; a new device is `virtio` unless set.",
 		},
 		{
-			Name: "mac_address", Place: nicMAC{}, Live: settings.HotplugNetwork, Kept: true,
+			Name: "mac_address", Place: nicMAC{}, Live: settings.HotplugNetwork, Kept: true, Filled: true,
 			Form: settings.Text{Fold: strings.ToUpper, Validators: []validator.String{framework.MAC()}},
 			Doc:  "The address. PVE gives each new device one.",
 		},
@@ -80,6 +80,7 @@ var networkGroup = &settings.Group{
 			Name: "host_tunnel", Place: settings.Prop{Name: "host-tunnel"}, Form: settings.Boolean{}, Live: settings.Unnoticed, Since: "9.2",
 			Doc: "Whether the node does the segmentation of UDP tunnels, `virtio` only. Left out, the machine's version decides.",
 		},
+		guests.DeprecatedAddresses("ipv4"), guests.DeprecatedAddresses("ipv6"),
 	},
 }
 

@@ -13,10 +13,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-var (
-	// diskSource is a volume that PVE copies to a disk.
-	diskSource = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]*:(import/[^,]+\.(qcow2|raw|vmdk)|((\d+/)?base-\d+-[^,/]+/)?(\d+/)?(vm|base)-\d+-[^,/]+)$`)
-)
+// diskSource is a volume that PVE copies to a disk.
+var diskSource = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]*:(import/[^,]+\.(qcow2|raw|vmdk)|((\d+/)?base-\d+-[^,/]+/)?(\d+/)?(vm|base)-\d+-[^,/]+)$`)
 
 var disksGroup = &settings.Group{
 	Name: "disks", Slots: &settings.Slots{Names: proxmox.DiskSlots, Holds: isDisk}, Live: settings.HotplugDisk, InDevices: true, Volume: isDisk,
@@ -32,9 +30,9 @@ var disksGroup = &settings.Group{
 		{
 			Name: "import_from", Source: settings.Local, Kept: true,
 			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(diskSource, "is the volume id of a disk image, such as local:import/debian.qcow2")}},
-			Doc: "The image that a new disk is a copy of: a volume of the content `import`, such as `local:import/debian.qcow2`, or another VM's disk. " +
-				"The disk is grown to `size_gib`, or has the image's size. As with `template`, another image makes another VM, since this disk's data would be lost; " +
-				"it is not needed once the disk exists, and null after an import, since PVE does not say what a disk was made from.",
+			Doc: "The image that a new disk is a copy of: a volume of the content `import`, such as `local:import/debian.qcow2`, or the disk of a stopped VM on the same node. " +
+				"The disk is grown to `size_gib`, or has the image's size. Changing this destroys and recreates the VM, or with `reinstall` replaces its disks. " +
+				"It is not needed once the disk exists, and null after an import, since PVE does not say what a disk was made from.",
 		},
 		{
 			Name: "attach", Source: settings.Local,

@@ -335,7 +335,7 @@ var tpmGroup = &settings.Group{
 }
 
 var volumeStorageSetting = settings.Setting{
-	Name: "storage", Source: settings.Structural, Place: volumeStorage{}, Live: settings.AtOnce,
+	Name: "storage", Source: settings.Structural, Place: volumeStorage{}, Live: settings.AtOnce, Filled: true,
 	Form: settings.Text{Validators: []validator.String{framework.StorageName()}},
 	Doc:  "The storage that holds the volume; a new one is made on the VM's `storage` unless set. Another storage moves the volume.",
 }

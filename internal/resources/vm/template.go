@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -170,6 +169,8 @@ func (r *Template) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	if look.Standing == proxmox.Ours && !look.Config.Template() {
 		d.Diags.AddError(templateKind.Describe(d.State)+" is no template any more", "Somebody has turned it into a machine, which is left alone. Take it out of the state with `terraform state rm`.")
 	}
+	// Its clones follow a replacement only if that has another id.
+	d.Client.IDs.Retire(d.State.Integer("vmid"))
 	if !d.Diags.HasError() {
 		d.Destroy(ctx)
 	}
@@ -183,128 +184,6 @@ func (r *Template) ImportState(ctx context.Context, req resource.ImportStateRequ
 		return
 	}
 	r.Import(ctx, req, resp)
-}
-
-// ModifyPlan decides what the plan holds. Another image, or another disk, is another
-// template.
-func (r *Template) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	ctx, begun, cancel := r.BeginPlan(ctx, req, resp)
-	defer cancel()
-	if begun == nil {
-		return
-	}
-	d := &vmDraft{Draft: begun}
-	d.fillTemplate(ctx)
-	d.WarnReplacedImages()
-	resp.RequiresReplace = append(resp.RequiresReplace, d.Replaces...)
-	if d.Changes() && len(d.Replaces) == 0 {
-		d.CheckTexts()
-		d.checkHardware()
-		if c := r.NewChecker(ctx, begun, d.scope(), d.storages()); c != nil {
-			d.checkTemplateOfOurs(ctx, c)
-		}
-	}
-	d.Plan.Save(ctx, &resp.Plan.Raw, d.Diags)
-}
-
-// fillTemplate plans where the template is, and its settings.
-func (d *vmDraft) fillTemplate(ctx context.Context) {
-	d.Plan = d.State.Clone()
-	if d.Creates() {
-		d.Plan.Values = d.Plan.Nulls()
-		d.Plan.SetUnknown("vmid", "uid", "node", "provisioned")
-		if d.Defaults.Node != "" {
-			d.Plan.Values["node"] = types.StringValue(d.Defaults.Node)
-		}
-	}
-	for _, name := range []string{"vmid", "node", "pool", "storage"} {
-		config, state := d.Config.Values[name], d.State.Values[name]
-		if settings.IsNull(config) || d.Undecided(config) {
-			continue
-		}
-		d.Plan.Values[name] = config
-		if d.State.Exists() && !settings.IsNull(state) && !config.Equal(state) {
-			d.Replaces.Append(settings.At(name))
-		}
-	}
-	d.Plan.Values["timeouts"] = d.Config.Values["timeouts"]
-	d.PlanSettings()
-	if d.Unfinished() {
-		d.Plan.SetUnknown("provisioned")
-	}
-	if !d.Plan.Equal(d.State) {
-		d.Plan.SetUnknown(settings.AppliedName)
-	}
-	if d.Creates() {
-		d.Has = templateKind.Everything(map[string]string{controllerKey: newController})
-		return
-	}
-	d.Look(ctx)
-	for _, g := range templateTable.Groups {
-		if g.Volume != nil && d.remakes(g) {
-			d.Replaces.Append(settings.At(g.Name))
-		}
-	}
-}
-
-// templateVolumes are the slots of the volumes that go with the template: those that are
-// configured.
-func templateVolumes(config settings.Document) []string {
-	slots := slices.Collect(maps.Keys(settings.Entries(config.Values["disks"])))
-	for _, g := range volumeGroups {
-		if !settings.IsNull(config.Values[g.Name]) {
-			slots = append(slots, g.Device)
-		}
-	}
-	return slots
-}
-
-// remakes reports whether a plan has other volumes than there are. PVE changes their options
-// in place, and grows those of what is no template yet. What the disks of an imported one
-// were made from nobody knows.
-func (d *vmDraft) remakes(g *settings.Group) bool {
-	planned, held, real := elementsOf(g, d.Plan.Values[g.Name]), elementsOf(g, d.State.Values[g.Name]), elementsOf(g, settings.Fields(d.Has)[g.Name])
-	for slot, element := range planned {
-		if held[slot] == nil {
-			return true
-		}
-		for _, s := range g.Settings {
-			want := settings.Fields(element)[s.Name]
-			changes := s.Source == settings.Configured && !s.Fixed || s.Name == "import_from" && d.Imported || s.Name == "size_gib" && d.Unfinished()
-			if !changes && !settings.IsSame(want, settings.Fields(held[slot])[s.Name]) && !settings.IsSame(want, settings.Fields(real[slot])[s.Name]) {
-				return true
-			}
-		}
-	}
-	return len(planned) != len(held)
-}
-
-// elementsOf are the devices of a group, by slot or as the only one.
-func elementsOf(g *settings.Group, value attr.Value) map[string]attr.Value {
-	if g.Slots != nil || settings.IsNull(value) {
-		return settings.Entries(value)
-	}
-	return map[string]attr.Value{g.Device: value}
-}
-
-// checkTemplateOfOurs asks the cluster what a new template stands on, or whether it takes
-// a change.
-func (d *vmDraft) checkTemplateOfOurs(ctx context.Context, c *guests.Checker) {
-	if d.Creates() {
-		if !c.CheckNew(ctx) {
-			return
-		}
-		c.CheckNodeOfNew(ctx)
-		for slot, disk := range d.Elements("disks") {
-			d.checkNewDisk(settings.At("disks").AtMapKey(slot), slot, disk)
-		}
-	}
-	c.CheckValues(ctx)
-	if c.CheckPlaced(ctx, d.uses()) && d.Creates() {
-		d.checkVolumes(ctx, c)
-		d.checkImages(ctx, c)
-		d.checkImports(ctx, c)
-	}
 }
 
 // saveTemplate writes what was planned, and what was found out, into the state.
@@ -321,4 +200,16 @@ func (a *vmApply) saveTemplate(ctx context.Context, into *tftypes.Value, identit
 	state.Save(ctx, into, a.Diags)
 	guests.SaveIdentity(ctx, identity, state, a.Diags)
 	a.SavePrivate(ctx)
+}
+
+// templateVolumes are the slots of the volumes that go with the template: those that are
+// configured.
+func templateVolumes(config settings.Document) []string {
+	slots := slices.Collect(maps.Keys(settings.Entries(config.Values["disks"])))
+	for _, g := range volumeGroups {
+		if !settings.IsNull(config.Values[g.Name]) {
+			slots = append(slots, g.Device)
+		}
+	}
+	return slots
 }

@@ -19,9 +19,20 @@ import (
 
 // templateTable has the settings of a VM that its clones inherit, and what its disks are
 // made from.
-var templateTable = table.Without(func(s *settings.Setting) bool {
-	return s.Name == "host_device" || s.Source == settings.Local && !slices.Contains([]string{"import_from", "unknown_disks", "password_wo_version"}, s.Name)
-}, "on_boot", startupGroup.Name, migrationGroup.Name)
+var templateTable = unfilled(table.Without(func(s *settings.Setting) bool {
+	return s.IsDerived() || s.Name == "host_device" || s.Source == settings.Local && !slices.Contains([]string{"import_from", "unknown_disks", "password_wo_version"}, s.Name)
+}, "on_boot", startupGroup.Name, migrationGroup.Name))
+
+// unfilled has a table report nothing that is not configured.
+func unfilled(g *settings.Group) *settings.Group {
+	for i := range g.Settings {
+		g.Settings[i].Filled = false
+	}
+	for _, sub := range g.Groups {
+		unfilled(sub)
+	}
+	return g
+}
 
 // templateKind is that of VMs, with fewer settings.
 var templateKind = &guests.Kind{

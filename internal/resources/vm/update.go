@@ -15,8 +15,12 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	if begun == nil {
 		return
 	}
-	a := &vmApply{Apply: begun, seed: seedWork{note: note}}
+	a := &vmApply{Apply: begun, seed: seedWork{note: note}, reinstalls: loadReinstalls(ctx, req.Private, &resp.Diagnostics)}
+	a.reinstalls.decide(a.Config, a.Plan, a.State)
 	finished := a.Run(ctx, func(ctx context.Context) error {
+		if !a.First && (a.reinstalls.wanted || a.reinstalls.unfinished) {
+			return a.reinstall(ctx)
+		}
 		if !a.First {
 			return a.change(ctx)
 		}
@@ -84,6 +88,7 @@ func (a *vmApply) wait(ctx context.Context) error {
 func (a *vmApply) save(ctx context.Context, finished bool) {
 	state := a.Result(ctx, finished)
 	a.saveSeed(ctx, state)
+	a.saveInherited(state)
 	guests.Settle(state, "status", shownStatus(a.Status(), state))
 	a.Save(ctx, state)
 }

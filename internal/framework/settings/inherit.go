@@ -1,0 +1,115 @@
+package settings
+
+import (
+	"maps"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+)
+
+// Reporting plans the values that are in the state without being configured. It runs after the
+// [Planner], on a plan that changes something.
+type Reporting struct {
+	// Inherited reports every setting, not only those that are [Setting.Filled].
+	Inherited bool
+	// Relocated is set where volumes may get another storage or name.
+	Relocated bool
+}
+
+// Object makes those values of a planned object known after apply; held is its state.
+func (r Reporting) Object(g *Group, config, planned, held attr.Value) attr.Value {
+	if !IsKnown(planned) {
+		return planned
+	}
+	given, fields, had := Fields(config), Fields(planned), Fields(held)
+	// opens reports whether a value is new, or is no longer configured.
+	opens := func(name string) bool { return IsNull(fields[name]) && (had == nil || !IsNull(had[name])) }
+	for i := range g.Settings {
+		switch s := &g.Settings[i]; {
+		case s.Source == Secret || !IsNull(given[s.Name]):
+		case s.Source == Local && r.Inherited && opens(s.Name):
+			fields[s.Name] = s.None()
+		case s.Source == Local:
+		case opens(s.Name) && (r.Inherited || s.Filled || s.IsDerived()), s.Filled && s.Source == Structural && r.Relocated:
+			fields[s.Name] = s.Form.Unknown()
+		}
+	}
+	for _, sub := range g.Groups {
+		switch name := sub.Name; {
+		case !IsNull(fields[name]):
+			fields[name] = r.group(sub, given[name], fields[name], had[name])
+		case !r.Inherited || sub.Presence || !opens(name):
+		case sub.AllLocal():
+			fields[name] = (&Reader{Purpose: Importing}).Object(sub, "", nil)
+		default:
+			fields[name] = sub.unknown()
+		}
+	}
+	return g.Object(fields)
+}
+
+func (r Reporting) group(g *Group, config, planned, held attr.Value) attr.Value {
+	if g.Slots == nil {
+		return r.Object(g, config, planned, held)
+	}
+	given, had := Entries(config), Entries(held)
+	return g.MapSlots(config, planned, func(slot string, device attr.Value) attr.Value { return r.Object(g, given[slot], device, had[slot]) })
+}
+
+// MapSlots changes each device of a planned map. The CLI accepts slots that a configured map does
+// not name only while the whole map stays as it is, so they are dropped once it changes.
+func (g *Group) MapSlots(config, planned attr.Value, change func(slot string, device attr.Value) attr.Value) attr.Value {
+	devices, changed := Entries(planned), false
+	for slot, device := range devices {
+		devices[slot] = change(slot, device)
+		changed = changed || !devices[slot].Equal(device)
+	}
+	if !changed {
+		return planned
+	}
+	if given := Entries(config); given != nil {
+		maps.DeleteFunc(devices, func(slot string, _ attr.Value) bool { return given[slot] == nil })
+	}
+	return g.Mapping(devices)
+}
+
+// Inherit replaces the values of an object that isOpen selects by those of all, which holds every
+// setting of the guest. A map keeps its slots.
+func (g *Group) Inherit(object, all attr.Value, isOpen func(attr.Value) bool) attr.Value {
+	if !IsKnown(object) || !IsKnown(all) {
+		return object
+	}
+	fields, real := Fields(object), Fields(all)
+	for i := range g.Settings {
+		switch s := &g.Settings[i]; {
+		case s.IsDerived() || !isOpen(fields[s.Name]):
+		case s.Source == Local:
+			fields[s.Name] = s.None()
+		default:
+			fields[s.Name] = real[s.Name]
+		}
+	}
+	for _, sub := range g.Groups {
+		value, has := fields[sub.Name], real[sub.Name]
+		switch {
+		case isOpen(value) && !sub.Presence:
+			value = has
+		case sub.Slots == nil:
+			value = sub.Inherit(value, has, isOpen)
+		default:
+			value = sub.MapSlots(nil, value, func(slot string, device attr.Value) attr.Value {
+				return sub.Inherit(device, Entries(has)[slot], isOpen)
+			})
+		}
+		fields[sub.Name] = value
+	}
+	return g.Object(fields)
+}
+
+// Own is the object of the group's attributes in a document, which has others too.
+func (g *Group) Own(d Document) attr.Value {
+	own := make(map[string]attr.Value, len(g.Settings)+len(g.Groups))
+	for name := range g.ObjectType().AttrTypes {
+		own[name] = d.Values[name]
+	}
+	return g.Object(own)
+}

@@ -1,0 +1,288 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// A VM is reinstalled by swapping disks, in three calls between which it always has one bootable
+// system disk:
+//
+//  1. [StageDisks] creates the new disks in spare SATA and IDE slots. These are not hot-plugged,
+//     so a running VM never sees two disks with the same file system labels. The same call notes
+//     the old volumes in the marker.
+//  2. [SwapDisks] moves them into their slots of the stopped VM. The old volumes become unused.
+//  3. [FinishSwap] deletes those, and the note.
+//
+// Each step finds out from the configuration what is left to do, so that a killed run is resumed.
+
+// Swap is the marker's note of a reinstall in progress.
+type Swap struct {
+	// Source identifies what the new disks are created from.
+	Source string
+	// Old are the volumes to delete at the end, if they are unused then.
+	Old []string
+	// Stopped is set where the VM was not running before.
+	Stopped bool
+}
+
+const swapPrefix = "reinstall:"
+
+// SwapOf reads the note from a VM's marker.
+func SwapOf(config *proxmox.GuestConfig) (swap Swap, inProgress bool) {
+	marker, _ := config.Marker()
+	note, inProgress := strings.CutPrefix(marker.Source, swapPrefix)
+	if !inProgress {
+		return Swap{}, false
+	}
+	source, old, _ := strings.Cut(note, ":")
+	return Swap{Source: source, Old: codec.SplitAny(old, ","), Stopped: marker.Rests}, true
+}
+
+// Word is the note as the marker has it.
+func (s Swap) Word() string { return swapPrefix + s.Source + ":" + strings.Join(s.Old, ",") }
+
+// Marker is a VM's marker with the note.
+func (s Swap) Marker(guest proxmox.Guest) codec.Marker {
+	return codec.Marker{UID: guest.UID, VMID: guest.VMID, Creating: true, Source: s.Word(), Rests: s.Stopped}
+}
+
+// Swapped reports whether the VM has its new disks in their slots.
+func (s Swap) Swapped(config *proxmox.GuestConfig) bool {
+	return s.Source != "" && !slices.ContainsFunc(slices.Collect(maps.Values(config.Disks())), func(disk codec.Disk) bool {
+		return slices.Contains(s.Old, disk.Volume) && !IsStaged(disk.Text())
+	})
+}
+
+// note adds volumes to those that are deleted at the end.
+func (s *Swap) note(volids ...string) {
+	s.Old = slices.Compact(slices.Sorted(slices.Values(slices.Concat(s.Old, volids))))
+}
+
+// withMarker is a VM's description with another marker.
+func withMarker(config *proxmox.GuestConfig, marker codec.Marker) (string, error) {
+	return codec.JoinDescription(codec.SplitDescription(config.Description()), marker)
+}
+
+// stagedSerial begins the serial number of a staged disk, and its slot follows.
+const stagedSerial = "reinstall-"
+
+// stagedFor is the slot that a staged disk is meant for, "" of any other drive.
+func stagedFor(value string) string {
+	disk, _ := codec.ParseDisk(value)
+	serial, _ := disk.Get("serial")
+	if slot, staged := strings.CutPrefix(serial, stagedSerial); staged && proxmox.DiskSlots.Takes(slot) {
+		return slot
+	}
+	return ""
+}
+
+// IsStaged reports whether a drive is the new disk of a reinstall, waiting in a spare slot.
+func IsStaged(value string) bool { return stagedFor(value) != "" }
+
+// stagingSlots are the slots that Proxmox VE never hot-plugs, the least used first.
+var stagingSlots = []string{"sata5", "sata4", "sata3", "sata2", "sata1", "sata0", "ide3", "ide1", "ide0", "ide2"}
+
+// stagedDisks are the spare slots that hold new disks, by the slot that each is meant for.
+func stagedDisks(config *proxmox.GuestConfig) map[string]string {
+	staged := map[string]string{}
+	for _, spare := range stagingSlots {
+		if slot := stagedFor(config.Wanted(spare)); slot != "" {
+			staged[slot] = spare
+		}
+	}
+	return staged
+}
+
+// SpareSlots are the slots that a new disk can wait in.
+func SpareSlots(config *proxmox.GuestConfig) []string {
+	return slices.DeleteFunc(slices.Clone(stagingSlots), func(slot string) bool { return config.Get(slot) != "" || config.Pending[slot] != "" })
+}
+
+// ErrNoSpareSlot says that a VM has too few free slots for its new disks.
+var ErrNoSpareSlot = errors.New("each new disk needs a free SATA or IDE slot while it is copied: free one, or add disks to reinstall.keep")
+
+// DiscardStaged removes the disks that an earlier run staged from another source than the given
+// one, and returns the permission if it had nothing to do.
+func DiscardStaged(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, source string) (*proxmox.Owned, error) {
+	stale := func(config *proxmox.GuestConfig) []string {
+		if swap, _ := SwapOf(config); swap.Source == source && source != "" {
+			return nil
+		}
+		return slices.Sorted(maps.Values(stagedDisks(config)))
+	}
+	if own != nil && len(stale(own.Config())) == 0 {
+		return own, nil
+	}
+	// A pending disk cannot be deleted. Reverted it is an unused volume, which goes at the end.
+	_, err := Configure(ctx, c, guest, own, func(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
+		pending := slices.DeleteFunc(stale(config), func(spare string) bool { return config.Get(spare) != "" })
+		if len(pending) == 0 {
+			return proxmox.ConfigUpdate{}, nil
+		}
+		swap, _ := SwapOf(config)
+		for _, spare := range pending {
+			swap.note(codec.VolumeIn(config.Pending[spare]))
+		}
+		description, err := withMarker(config, swap.Marker(guest))
+		return proxmox.ConfigUpdate{Revert: pending, Set: map[string]string{"description": description}}, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return nil, DeleteVolumes(ctx, c, guest, nil, stale)
+}
+
+// StageDisks creates the new disks while the VM keeps running. disks has the property string that
+// creates each, by the slot whose disk it replaces. fresh is the note unless there is one already.
+func StageDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, fresh Swap, disks map[string]string) error {
+	var storages []string
+	for _, value := range disks {
+		storages = append(storages, codec.Disk{Volume: codec.VolumeIn(value)}.Storage())
+	}
+	var tried proxmox.ConfigUpdate
+	before, err := performAt(ctx, c, proxmox.Site{Node: guest.Node, Storages: storages}, guest, own, func(own *proxmox.Owned) (err error) {
+		if tried, err = staging(own.Config(), guest, fresh, disks); err != nil || empty(tried) {
+			return err
+		}
+		if _, err := c.Gate.OwnVolumes(ctx, own, slices.Sorted(maps.Keys(disks))...); err != nil {
+			return err
+		}
+		if err := checkSwappable(ctx, c, own.Config()); err != nil {
+			return err
+		}
+		return write(ctx, c, guest, own, tried)
+	})
+	return revertRejected(ctx, c, guest, before, tried, err)
+}
+
+// staging is the change that stages the disks which are neither staged nor swapped yet.
+func staging(config *proxmox.GuestConfig, guest proxmox.Guest, fresh Swap, disks map[string]string) (proxmox.ConfigUpdate, error) {
+	swap, begun := SwapOf(config)
+	if !begun {
+		swap = fresh
+	}
+	resumes := begun && swap.Source == fresh.Source
+	update, spares, staged := proxmox.ConfigUpdate{Set: map[string]string{}}, SpareSlots(config), stagedDisks(config)
+	for _, slot := range slices.Sorted(maps.Keys(disks)) {
+		old := codec.VolumeIn(config.Get(slot))
+		switch {
+		case resumes && (staged[slot] != "" || !slices.Contains(swap.Old, old)):
+			continue
+		case len(spares) == 0:
+			return proxmox.ConfigUpdate{}, ErrNoSpareSlot
+		}
+		// Neither a backup nor a replication job is to trip over it.
+		update.Set[spares[0]], spares = disks[slot]+",backup=0,replicate=0,serial="+stagedSerial+slot, spares[1:]
+		swap.note(old)
+	}
+	if len(update.Set) == 0 {
+		return update, nil
+	}
+	swap.Source = fresh.Source
+	var err error
+	update.Set["description"], err = withMarker(config, swap.Marker(guest))
+	return update, err
+}
+
+// checkSwappable rejects a VM whose old disks could not be deleted.
+func checkSwappable(ctx context.Context, c *proxmox.Client, config *proxmox.GuestConfig) error {
+	if protected(config) {
+		return ErrProtected
+	}
+	if config.Get("parent") == "" {
+		return nil
+	}
+	snapshots, err := c.VMs.Snapshots(ctx, config.Node, config.VMID)
+	if err == nil && len(snapshots) > 0 {
+		err = fmt.Errorf("its snapshots refer to the old disks: delete %s first", strings.Join(proxmox.SnapshotNames(snapshots), ", "))
+	}
+	return err
+}
+
+// HasStaged reports whether new disks wait to be swapped in.
+func HasStaged(config *proxmox.GuestConfig) bool { return len(stagedDisks(config)) > 0 }
+
+// SwapDisks moves the staged disks of a stopped VM into their slots, with the options of the disks
+// that they replace, in one call. stopped goes into the note.
+func SwapDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, stopped bool) error {
+	_, err := Configure(ctx, c, guest, nil, func(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
+		swap, _ := SwapOf(config)
+		update := proxmox.ConfigUpdate{Set: map[string]string{}}
+		for slot, spare := range stagedDisks(config) {
+			old, err := codec.ParseDisk(config.Wanted(slot))
+			if err != nil || !slices.Contains(swap.Old, old.Volume) {
+				return proxmox.ConfigUpdate{}, fmt.Errorf("%s is no longer the disk that the reinstall began with, and is left alone: remove the new disk %s in Proxmox VE, and apply again", slot, spare)
+			}
+			for _, name := range []string{"", "file", "size", "format"} {
+				old.Delete(name)
+			}
+			update.Set[slot] = strings.TrimSuffix(codec.VolumeIn(config.Wanted(spare))+","+old.Text(), ",")
+			update.Delete = append(update.Delete, spare)
+		}
+		if len(update.Set) == 0 || swap.Stopped == stopped {
+			return update, nil
+		}
+		swap.Stopped = stopped
+		var err error
+		update.Set["description"], err = withMarker(config, swap.Marker(guest))
+		return update, err
+	})
+	return err
+}
+
+// FinishSwap deletes the old volumes and the note in one call, as their names are free for other
+// volumes from then on. completion may be nil. It returns the configuration that this leaves.
+func FinishSwap(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, completion *proxmox.Completion) (*proxmox.GuestConfig, error) {
+	var tried proxmox.ConfigUpdate
+	before, err := perform(ctx, c, guest, completion.Permission(), func(own *proxmox.Owned) error {
+		swap, inProgress := SwapOf(own.Config())
+		if tried = (proxmox.ConfigUpdate{}); !inProgress {
+			return nil
+		}
+		description, err := withMarker(own.Config(), codec.Marker{UID: guest.UID, VMID: guest.VMID})
+		if err != nil {
+			return err
+		}
+		tried = proxmox.ConfigUpdate{Set: map[string]string{"description": description}, Delete: UnusedSlotsOf(swap.Old...)(own.Config())}
+		return deleteVolumes(ctx, c, own, tried)
+	})
+	if err != nil {
+		return nil, revertRejected(ctx, c, guest, before, tried, err)
+	}
+	after := *before
+	after.Current = maps.Clone(before.Current)
+	maps.Copy(after.Current, tried.Set)
+	maps.DeleteFunc(after.Current, func(key, _ string) bool { return slices.Contains(tried.Delete, key) })
+	return &after, nil
+}
+
+// StopIfUp stops a VM unless it is stopped, and reports whether it was running or paused.
+func StopIfUp(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, o PowerOptions) (wasUp bool, _ error) {
+	err := c.Retry(ctx, func() (again bool, err error) {
+		if own == nil {
+			if own, err = c.Gate.Own(ctx, guest); err != nil {
+				return false, err
+			}
+		}
+		status, err := c.VMs.Status(ctx, own.Node(), own.VMID())
+		if err == nil && status.Lock != "" {
+			// The power state that is listed during a backup is not the VM's own.
+			own = nil
+			return true, &proxmox.LockedError{Kind: proxmox.KindVM, VMID: guest.VMID, Node: guest.Node, Lock: status.Lock}
+		}
+		wasUp = status.Running()
+		return false, err
+	})
+	if err == nil && wasUp {
+		_, err = stop(ctx, c, guest, own, o)
+	}
+	return wasUp, err
+}

@@ -1,0 +1,88 @@
+package vm_test
+
+import (
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/provider"
+	"terraform-provider-proxmox/pvelab"
+)
+
+func withStaticAddress(address string) block {
+	return config(block{
+		"network": block{"net0": block{"bridge": "vmbr0"}}, "disks": block{"scsi0": block{"size_gib": 20}}, "agent": block{"enabled": false},
+		"cloud_init": block{"interfaces": block{"net0": block{"ipv4": block{"address": address + "/24"}}}},
+	})
+}
+
+func TestDeprecatedAttributesAndFilledValues(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	for _, address := range []string{"192.0.2.10", "192.0.2.11"} {
+		if diagnostics := d.Apply(t, withStaticAddress(address)); len(diagnostics) != 0 {
+			t.Fatal(diagnostics)
+		}
+		mac := d.State.At(t, "addresses", "net0")["mac"]
+		d.State.At(t, "network", "net0").Want(t, block{"mac_address": mac, "ipv4_addresses": []any{address}, "ipv6_addresses": []any{}, "model": nil})
+		d.State.Want(t, block{"mac_addresses": block{"net0": mac}, "memory": nil, "storage": nil})
+		d.State.At(t, "disks", "scsi0").Want(t, block{"storage": "shared-nfs", "format": nil})
+		d.State.At(t, "cloud_init_effective", "interfaces", "net0", "ipv4").Want(t, block{"address": address + "/24", "method": "static"})
+		d.WantEmpty(t, withStaticAddress(address))
+	}
+}
+
+func TestStateWithoutDeprecatedAttributesPlansEmpty(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	d.apply(t, withStaticAddress("192.0.2.10"))
+	nic := d.State.At(t, "network", "net0")
+	nic["mac_address"], nic["ipv4_addresses"], nic["ipv6_addresses"] = nil, nil, nil
+	d.Forget(t, "mac_addresses", "cloud_init_effective")
+	if plan, diagnostics := d.Plan(t, withStaticAddress("192.0.2.10")); plan == nil || !plan.Empty() {
+		t.Errorf("without a refresh the plan is not empty: %s", diagnostics)
+	}
+	d.WantEmpty(t, withStaticAddress("192.0.2.10"))
+	d.State.At(t, "network", "net0").Want(t, block{"ipv4_addresses": []any{"192.0.2.10"}})
+}
+
+func TestReportInheritedValues(t *testing.T) {
+	t.Parallel()
+	lab := protocol.NewLabOf(t, pvelab.Options{Speed: 1000}, provider.New("test")(), "full", merged(idRange, block{
+		"report_inherited_values": true, "defaults": block{"pool": "terraform"},
+	}))
+	d := &device{lab.Manage(t, "proxmox_vm"), lab}
+	if diagnostics := d.Apply(t, config(nil)); len(diagnostics) != 0 {
+		t.Fatal(diagnostics)
+	}
+	d.State.Want(t, block{"pool": "terraform", "storage": "shared-nfs", "on_boot": false, "reboot": "never", "cloud_init": nil, "reinstall": nil})
+	d.State.At(t, "memory").Want(t, block{"mib": 2048.0})
+	d.State.At(t, "network", "net0").Want(t, block{"bridge": "vmbr0", "ipv4_addresses": []any{}})
+	d.WantEmpty(t, config(nil))
+
+	for _, change := range []block{
+		{"memory": block{"mib": 1024}, "disks": block{"scsi1": block{"size_gib": 1}}, "network": block{"net1": block{"bridge": "vmbr0"}}, "tpm": block{"version": "v2.0"}},
+		{"power": "running"},
+	} {
+		d.apply(t, config(change))
+	}
+	d.State.At(t, "memory").Want(t, block{"mib": 512.0})
+	d.State.At(t, "disks", "scsi0").Want(t, block{"storage": "shared-nfs"})
+}
+
+func TestImportedCloudInitThatIsNotConfigured(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	d.apply(t, config(block{"cloud_init": block{"user": "ops"}}))
+	imported, diagnostics := d.lab.Import(t, "proxmox_vm", "20000", nil)
+	if imported == nil {
+		t.Fatal(diagnostics)
+	}
+	cloudInit := imported.State["cloud_init"]
+	vm := &device{imported, d.lab}
+	vm.apply(t, config(nil))
+	vm.has(t, map[string]string{"ciuser": "ops"})
+
+	vm.State["cloud_init"] = cloudInit // As release 0bfcfaf kept it.
+	vm.Forget(t)
+	vm.WantEmpty(t, config(nil))
+}

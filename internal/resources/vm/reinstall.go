@@ -1,0 +1,177 @@
+package vm
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// reinstall gives the VM new disks in place, or finishes what an earlier run began. The VM is down
+// only from the swap to its start; everything else that is planned is written in between.
+func (a *vmApply) reinstall(ctx context.Context) error {
+	if err := a.Prepare(ctx); err != nil {
+		return err
+	}
+	config, err := a.reach(ctx)
+	if err != nil {
+		return err
+	}
+	_, resumed := lifecycle.SwapOf(config)
+	if err := a.stage(ctx, config); err != nil {
+		return err
+	}
+	swap, err := a.SwapDisks(ctx, resumed)
+	if err != nil {
+		return err
+	}
+	if err := a.configure(ctx); err != nil {
+		return err
+	}
+	if err := a.StartAfterSwap(ctx, swap); err != nil {
+		return err
+	}
+	if err := a.wait(ctx); err != nil {
+		a.Diags.AddWarning(fmt.Sprintf("The old disks of VM %d are kept as unused disks", a.Guest.VMID),
+			"They are deleted when an apply has finished the reinstall.")
+		return err
+	}
+	if err := a.FinishSwap(ctx); err != nil {
+		return err
+	}
+	framework.DropPrivate(ctx, a.Private, privateReinstall, a.Diags)
+	return nil
+}
+
+// stage creates the new disks, after it has discarded those of a reinstall that was given up.
+func (a *vmApply) stage(ctx context.Context, config *proxmox.GuestConfig) error {
+	fresh := lifecycle.Swap{Stopped: a.State.Text("status") == string(lifecycle.PowerStopped)}
+	if a.reinstalls.wanted {
+		fresh.Source = reinstallSource(a.Plan)
+	}
+	own, err := lifecycle.DiscardStaged(ctx, a.Client, a.Guest, a.Spend(), fresh.Source)
+	if err != nil {
+		return fmt.Errorf("discard the disks of an unfinished reinstall: %w", err)
+	}
+	if !a.reinstalls.wanted {
+		return nil
+	}
+	disks, err := a.newDisks(ctx, config)
+	if err == nil {
+		err = lifecycle.StageDisks(ctx, a.Client, a.Guest, own, fresh, disks)
+	}
+	if err != nil {
+		return fmt.Errorf("create the new disks: %w", err)
+	}
+	return nil
+}
+
+// newDisks asks for a volume for each disk that the plan replaces, by slot. It is on the old one's
+// storage and in its format, unless those are configured.
+func (a *vmApply) newDisks(ctx context.Context, config *proxmox.GuestConfig) (map[string]string, error) {
+	template, err := reinstallTemplate(ctx, a.Client, a.Config, a.Plan)
+	if err != nil {
+		return nil, err
+	}
+	sources, disks := diskSources(a.Config, a.Plan, a.Known, config, template), map[string]string{}
+	for slot, effect := range settings.Entries(a.Plan.Values[reinstallationName]) {
+		if settings.TextOf(effect) != diskReplaced {
+			continue
+		}
+		source, found := sources[slot]
+		if !found {
+			return nil, fmt.Errorf("%s or its source has changed since the plan: plan again", slot)
+		}
+		given, old := settings.Fields(settings.Entries(a.Config.Values["disks"])[slot]), config.Disks()[slot]
+		storage, format := cmp.Or(settings.TextOf(given["storage"]), old.Storage()), settings.TextOf(given["format"])
+		if format == "" && storage == old.Storage() {
+			format = old.VolumeFormat()
+		}
+		size := "0"
+		if source == "" {
+			size = strconv.FormatFloat(settings.InGiB(settings.BytesOf(given["size_gib"])), 'f', -1, 64)
+		}
+		if disks[slot], err = newDrive(storage, size, source, format); err != nil {
+			return nil, err
+		}
+	}
+	return disks, nil
+}
+
+// diskSources has the disks that a reinstall replaces, by slot, each with the volume that it is
+// copied from: its image, or the template's disk. "" is an empty disk. known are the slots that
+// the template or the configuration filled; template is nil for none.
+func diskSources(config, plan settings.Document, known []string, vm, template *proxmox.GuestConfig) map[string]string {
+	sources := map[string]string{}
+	for slot, disk := range vm.Disks() {
+		given := settings.Fields(settings.Entries(config.Values["disks"])[slot])
+		planned := settings.Fields(settings.Entries(plan.Values["disks"])[slot])
+		isOwn := disk.Storage() != "" && !codec.IsForeign(disk.Volume, vm.VMID) && !lifecycle.IsStaged(vm.Get(slot)) && settings.IsNull(given["attach"])
+		if !isOwn || given == nil && !slices.Contains(known, slot) || slices.Contains(keptDisks(plan), slot) {
+			continue
+		}
+		source := cmp.Or(settings.TextOf(given["import_from"]), templateDisk(vm, template, slot), settings.TextOf(planned["import_from"]))
+		if source != "" || !settings.IsNull(given["size_gib"]) {
+			sources[slot] = source
+		}
+	}
+	return sources
+}
+
+// templateDisk is the template's volume for a slot of the VM, "" for none. The boot disk is the
+// template's boot disk, whatever slot that is in.
+func templateDisk(vm, template *proxmox.GuestConfig, slot string) string {
+	if template == nil {
+		return ""
+	}
+	boot, _ := vm.BootDisk()
+	switch theirs, _ := template.BootDisk(); slot {
+	case boot:
+		slot = theirs
+	case theirs:
+		return ""
+	}
+	return template.Volumes()[slot]
+}
+
+// reinstallTemplate reads the template that the VM is reinstalled from; nil where it has none, or
+// no longer configures one and has an image instead.
+func reinstallTemplate(ctx context.Context, client *proxmox.Client, config, plan settings.Document) (*proxmox.GuestConfig, error) {
+	if plan.Integer("template") == 0 || settings.IsNull(config.Values["template"]) && len(configuredImages(config)) > 0 {
+		return nil, nil
+	}
+	return readTemplate(ctx, client, plan.Integer("template"))
+}
+
+// configuredImages are the values of import_from, by slot.
+func configuredImages(d settings.Document) map[string]string {
+	images := map[string]string{}
+	for slot, disk := range settings.Entries(d.Values["disks"]) {
+		if image := settings.Fields(disk)["import_from"]; !settings.IsNull(image) && !slices.Contains(keptDisks(d), slot) {
+			images[slot] = settings.TextOf(image)
+		}
+	}
+	return images
+}
+
+// reinstallSource identifies what a reinstall creates the disks from, for the marker.
+func reinstallSource(plan settings.Document) string {
+	sum := sha256.New()
+	fmt.Fprintf(sum, "%d %q %q", plan.Integer("template"), settings.TextOf(triggerOf(plan)), keptDisks(plan))
+	images := configuredImages(plan)
+	for _, slot := range slices.Sorted(maps.Keys(images)) {
+		fmt.Fprintf(sum, " %s=%s", slot, images[slot])
+	}
+	const enough = 8
+	return hex.EncodeToString(sum.Sum(nil)[:enough])
+}

@@ -1,0 +1,282 @@
+package vm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/guests"
+	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+var reinstallGroup = &settings.Group{
+	Name: "reinstall", Presence: true,
+	Doc: "Reinstalls the VM in place instead of replacing it when `template`, `import_from` or `trigger` changes. **The system disk and every other disk of the " +
+		"template or the configuration that is not in `keep` lose their data.** VMID, `uid`, MAC addresses, firewall, ACLs, HA and replication stay. " +
+		"See [Rolling out a new image](../guides/rolling-out-a-new-image.md).",
+	Settings: []settings.Setting{
+		{
+			Name: "keep", Source: settings.Local, Absent: types.SetNull(types.StringType),
+			Form: settings.TextSet{Spelling: settings.BlankList, Validators: []validator.Set{setvalidator.ValueStringsAre(framework.Slot(proxmox.DiskSlots))}},
+			Doc:  "The disks that keep their data, such as `[\"scsi1\"]`.",
+		},
+		{
+			Name: "trigger", Source: settings.Local, Form: settings.Text{},
+			Doc: "Any text. Changing it reinstalls the VM, except in the apply that adds `reinstall`.",
+		},
+	},
+}
+
+// reinstallationName is the attribute that says what a reinstall does to each disk.
+const reinstallationName = "reinstallation"
+
+// Its values.
+const (
+	diskKept     = "kept"
+	diskReplaced = "replaced"
+)
+
+func keptDisks(d settings.Document) []string {
+	return settings.ItemsOf(settings.Fields(d.Values[reinstallGroup.Name])["keep"])
+}
+
+func triggerOf(d settings.Document) attr.Value {
+	return settings.Fields(d.Values[reinstallGroup.Name])["trigger"]
+}
+
+// privateReinstall holds a [reinstallNote].
+const privateReinstall = "reinstall"
+
+// reinstallNote is what a refresh found of an unfinished reinstall.
+type reinstallNote struct {
+	Source string `json:"source"`
+	// Swapped is set once the VM has the new disks.
+	Swapped bool `json:"swapped,omitempty"`
+}
+
+// noteReinstall keeps that for the plan, which does not read the VM again.
+func noteReinstall(ctx context.Context, f *guests.Refresh) {
+	swap, inProgress := lifecycle.SwapOf(f.Look.Config)
+	if inProgress || lifecycle.HasStaged(f.Look.Config) {
+		framework.SetPrivate(ctx, f.Private, privateReinstall, reinstallNote{swap.Source, swap.Swapped(f.Look.Config)}, f.Diags)
+	} else {
+		framework.DropPrivate(ctx, f.Private, privateReinstall, f.Diags)
+	}
+}
+
+// reinstalls is what an update does about reinstalling. Plan and apply both derive it.
+type reinstalls struct {
+	// wanted is set where disks are replaced, possible where that depends on unknown values.
+	wanted, possible bool
+	// unfinished is set where an earlier run has begun a reinstall.
+	unfinished bool
+	note       reinstallNote
+}
+
+func loadReinstalls(ctx context.Context, private framework.PrivateReader, diags *diag.Diagnostics) reinstalls {
+	note, unfinished := framework.GetPrivate[reinstallNote](ctx, private, privateReinstall, diags)
+	return reinstalls{note: note, unfinished: unfinished}
+}
+
+// decide compares what the VM is to be created from with what it was. Only a finished VM with
+// reinstall is reinstalled, and one whose source is unknown since an import only by its trigger.
+func (r *reinstalls) decide(config, plan, state settings.Document) {
+	if settings.IsNull(config.Values[reinstallGroup.Name]) || !state.Provisioned() {
+		return
+	}
+	compare := func(want, had attr.Value) {
+		r.possible = r.possible || isUnknown(want)
+		r.wanted = r.wanted || settings.IsKnown(want) && !want.Equal(had)
+	}
+	if knowsTemplate(state) {
+		compare(config.Values["template"], state.Values["template"])
+	}
+	if had := triggerOf(state); had != nil {
+		compare(triggerOf(config), had)
+	}
+	fromTemplate := knowsTemplate(state) && isClone(state) && settings.IsNull(config.Values["template"])
+	for slot := range configuredImages(config) {
+		had := settings.Fields(settings.Entries(state.Values["disks"])[slot])["import_from"]
+		_, exists := settings.Entries(state.Values["devices"])[slot]
+		if !settings.IsNull(had) || fromTemplate && exists && strings.HasSuffix(slot, "0") {
+			compare(settings.Fields(settings.Entries(config.Values["disks"])[slot])["import_from"], had)
+		}
+	}
+	// The disks of a reinstall that was killed after its swap are not what the state says.
+	r.wanted = r.wanted || r.note.Swapped && r.note.Source != reinstallSource(plan)
+}
+
+// inPlace reports whether another template or image reinstalls the VM, and does not replace it.
+func (d *vmDraft) inPlace() bool {
+	return !settings.IsNull(d.Config.Values[reinstallGroup.Name]) && d.State.Provisioned()
+}
+
+// addsReinstall reports whether the state of an imported VM has to take note of reinstall, so that
+// a later trigger has something to differ from.
+func (d *vmDraft) addsReinstall() bool { return d.inPlace() && triggerOf(d.State) == nil }
+
+// planReinstall plans a reinstall, and says what it does to each disk.
+func (d *vmDraft) planReinstall(ctx context.Context) {
+	r := &d.reinstalls
+	r.decide(d.Config, d.Plan, d.State)
+	d.Rebuilds = len(d.Replaces) == 0 && (r.wanted || r.possible || r.unfinished)
+	here, vmid := settings.At(reinstallGroup.Name), d.State.Integer("vmid")
+	switch {
+	case !d.Rebuilds:
+		return
+	case !r.wanted && !r.possible, r.note.Swapped && r.note.Source == reinstallSource(d.Plan) && !r.possible:
+		d.Diags.AddAttributeWarning(here, fmt.Sprintf("An unfinished reinstall of VM %d is cleaned up", vmid),
+			"The disks in use stay as they are. The apply deletes those that the reinstall has left over, and starts the VM if it was running before.")
+		if !r.wanted {
+			return
+		}
+	}
+	d.Plan.SetUnknown(reinstallationName)
+	if !d.findSources(ctx) {
+		return
+	}
+	effects, lines := map[string]attr.Value{}, []string{}
+	for _, slot := range slices.Sorted(maps.Keys(d.vm.Disks())) {
+		if lifecycle.IsStaged(d.vm.Get(slot)) {
+			continue
+		}
+		effect, detail := d.effectOn(slot)
+		effects[slot], lines = types.StringValue(effect), append(lines, "  "+slot+": "+effect+detail)
+	}
+	verb := "may be"
+	if r.wanted {
+		verb = "is"
+	}
+	if !r.possible && d.sourcesKnown {
+		d.Plan.Values[reinstallationName] = types.MapValueMust(types.StringType, effects)
+	}
+	if !r.note.Swapped || r.note.Source != reinstallSource(d.Plan) {
+		d.Diags.AddAttributeWarning(here, fmt.Sprintf("VM %d %s reinstalled", vmid, verb),
+			"The new disks are created first; a running VM is then shut down, and started with them. The data on replaced disks is deleted:\n\n"+strings.Join(lines, "\n"))
+	}
+}
+
+// effectOn says whether a disk is kept or replaced, and by what.
+func (d *vmDraft) effectOn(slot string) (effect, detail string) {
+	source, replaced := d.sources[slot]
+	switch boot, _ := d.vm.BootDisk(); {
+	case source != "":
+		return diskReplaced, " by a copy of " + source
+	case !d.sourcesKnown && (replaced || slot == boot):
+		return diskReplaced, ""
+	case replaced:
+		return diskReplaced, " by an empty disk"
+	case !d.sourcesKnown && slices.Contains(d.Known, slot) && !slices.Contains(keptDisks(d.Plan), slot) && !codec.IsForeign(d.vm.Volumes()[slot], d.vm.VMID):
+		return diskReplaced, " if the new template has a disk in that slot"
+	}
+	return diskKept, ""
+}
+
+// findSources reads the VM and its template, and reports whether the VM could be read.
+func (d *vmDraft) findSources(ctx context.Context) bool {
+	if d.Client == nil {
+		return false
+	}
+	vmid := d.State.Integer("vmid")
+	var seen bool
+	var err error
+	if d.vm, seen = d.Client.View.Seen(proxmox.KindVM, d.State.Text("node"), vmid); !seen {
+		if d.vm, err = d.Client.VMs.Pending(ctx, d.State.Text("node"), vmid); err != nil {
+			framework.AddError(d.Diags, fmt.Sprintf("read VM %d for its reinstall", vmid), err)
+			return false
+		}
+	}
+	d.sourcesKnown = !isUnknown(d.Plan.Values["template"]) && !isUnknown(d.Config.Values["disks"]) && !isUnknown(d.Config.Values[reinstallGroup.Name]) &&
+		!slices.Contains(slices.Collect(maps.Values(configuredImages(d.Config))), "") && !slices.Contains(keptDisks(d.Plan), "") &&
+		!isUnknown(settings.Fields(d.Plan.Values[reinstallGroup.Name])["keep"])
+	d.reinstallFrom, err = reinstallTemplate(ctx, d.Client, d.Config, d.Plan)
+	if errors.Is(err, errNoGuest) && d.Client.Templates().VMIDRange().Contains(d.Plan.Integer("template")) {
+		d.sourcesKnown, err = false, nil // This run may create it.
+	}
+	framework.AddAttributeError(d.Diags, settings.At("template"), fmt.Sprintf("use VM %d as a template", d.Plan.Integer("template")), err)
+	d.sources = diskSources(d.Config, d.Plan, d.Known, d.vm, d.reinstallFrom)
+	return err == nil
+}
+
+// replacesDisk reports whether the plan gives a slot a new disk.
+func (d *vmDraft) replacesDisk(slot string) bool {
+	_, replaced := d.sources[slot]
+	return replaced
+}
+
+// checkReinstall rejects a reinstall that could not be finished, before anything is changed.
+func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
+	if d.vm == nil {
+		return
+	}
+	reject := func(cause, remedy string) {
+		d.Diags.AddAttributeError(settings.At(reinstallGroup.Name), fmt.Sprintf("Cannot reinstall VM %d: %s", d.vm.VMID, cause), remedy)
+	}
+	boot, _ := d.vm.BootDisk()
+	switch template := d.reinstallFrom; {
+	case slices.Contains(keptDisks(d.Plan), boot):
+		reject("its system disk "+boot+" is in keep", "A reinstall replaces the disk that the VM boots from. Remove it from keep.")
+	case d.sourcesKnown && !d.replacesDisk(boot):
+		reject("its system disk has no source", "Set template, or import_from of the disk that the VM boots from.")
+	case template != nil && template.Node != c.Node:
+		reject(fmt.Sprintf("template %d is on node %s, not on %s", template.VMID, template.Node, c.Node),
+			"Proxmox VE copies a template's disk only on the template's node, even from a shared storage. Use a template on the VM's node, "+
+				"or import_from with a disk image that the node can read, or remove reinstall to replace the VM.")
+	case d.vm.Get("protection") == "1":
+		reject("it is protected", "Set protection = false first, in an apply of its own.")
+	case d.vm.Lock() == "suspended":
+		reject("it is hibernated", "Start it first.")
+	case len(lifecycle.SpareSlots(d.vm)) < len(d.sources) && !lifecycle.HasStaged(d.vm):
+		reject("it has too few free slots", strings.ToUpper(lifecycle.ErrNoSpareSlot.Error()[:1])+lifecycle.ErrNoSpareSlot.Error()[1:]+".")
+	}
+	for _, slot := range keptDisks(d.Plan) {
+		if _, configured := settings.Entries(d.Config.Values["disks"])[slot]; slot != "" && !configured && d.Device(slot) == "" {
+			reject("there is no disk "+slot+" to keep", "Correct the slot in keep.")
+		}
+	}
+	d.checkNewDisks(ctx, c, reject)
+	if d.vm.Get("parent") == "" {
+		return
+	}
+	snapshots, err := c.Client.VMs.Snapshots(ctx, d.vm.Node, d.vm.VMID)
+	framework.AddError(d.Diags, fmt.Sprintf("list the snapshots of VM %d", d.vm.VMID), err)
+	if len(snapshots) > 0 {
+		reject("it has snapshots", "They refer to the old disks, which could not be deleted. Delete these first, in an apply of their own: "+
+			strings.Join(proxmox.SnapshotNames(snapshots), ", ")+".")
+	}
+}
+
+// checkNewDisks checks the disks that replace others.
+func (d *vmDraft) checkNewDisks(ctx context.Context, c *guests.Checker, reject func(cause, remedy string)) {
+	note := lifecycle.Swap{Source: reinstallSource(d.Plan)}
+	for _, slot := range slices.Sorted(maps.Keys(d.sources)) {
+		at, source, old := settings.At("disks").AtMapKey(slot), d.sources[slot], d.vm.Disks()[slot]
+		given := settings.Fields(settings.Entries(d.Config.Values["disks"])[slot])
+		note.Old = append(note.Old, old.Volume)
+		if codec.VolumeIn(d.vm.Wanted(slot)) != old.Volume {
+			reject(slot+" has a pending change of its volume", "Restart the VM, or revert the change in Proxmox VE.")
+		}
+		d.checkFormat(ctx, c, at, given, old.Storage())
+		if from := d.reinstallFrom; from != nil && codec.VolumeOwner(source) == from.VMID {
+			if disk := from.Disks()[from.SlotOf(source)]; disk.Size != nil {
+				d.checkGrowth(at, slot, given["size_gib"], *disk.Size, "of "+origin(from)+" is")
+			}
+		} else if source != "" {
+			d.checkImport(ctx, c, at, slot, source, given["size_gib"])
+		}
+	}
+	d.CheckDescription(note.Word())
+}

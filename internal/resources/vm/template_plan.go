@@ -1,0 +1,238 @@
+package vm
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/guests"
+	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// ModifyPlan decides what the plan holds. Another image, or another disk, is another
+// template.
+func (r *Template) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	ctx, begun, cancel := r.BeginPlan(ctx, req, resp)
+	defer cancel()
+	if begun == nil {
+		if req.Plan.Raw.IsNull() {
+			r.checkLinkedClones(ctx, settings.Load(ctx, req.State, &resp.Diagnostics).Integer("vmid"), &resp.Diagnostics)
+		}
+		return
+	}
+	d := &vmDraft{Draft: begun}
+	d.fillTemplate(ctx)
+	d.WarnReplacedImages()
+	r.planSuccession(ctx, d)
+	resp.RequiresReplace = append(resp.RequiresReplace, d.Replaces...)
+	if d.Changes() && len(d.Replaces) == 0 {
+		d.CheckTexts()
+		d.checkHardware()
+		if c := r.NewChecker(ctx, begun, d.scope(), d.storages()); c != nil {
+			d.checkTemplateOfOurs(ctx, c)
+		}
+	}
+	d.Plan.Save(ctx, &resp.Plan.Raw, d.Diags)
+}
+
+// fillTemplate plans where the template is, and its settings.
+func (d *vmDraft) fillTemplate(ctx context.Context) {
+	d.Plan = d.State.Clone()
+	if d.Creates() {
+		d.Plan.Values = d.Plan.Nulls()
+		d.Plan.SetUnknown("vmid", "uid", "node", "provisioned")
+		if d.Defaults.Node != "" {
+			d.Plan.Values["node"] = types.StringValue(d.Defaults.Node)
+		}
+	}
+	for _, name := range []string{"vmid", "node", "pool", "storage"} {
+		config, state := d.Config.Values[name], d.State.Values[name]
+		if settings.IsNull(config) || d.Undecided(config) {
+			continue
+		}
+		d.Plan.Values[name] = config
+		if d.State.Exists() && !settings.IsNull(state) && !config.Equal(state) {
+			d.Replaces.Append(settings.At(name))
+		}
+	}
+	d.Plan.Values["timeouts"] = d.Config.Values["timeouts"]
+	d.PlanSettings()
+	if d.Unfinished() {
+		d.Plan.SetUnknown("provisioned")
+	}
+	if !d.Plan.Equal(d.State) {
+		d.Plan.SetUnknown(settings.AppliedName)
+	}
+	if d.Creates() {
+		d.Has = templateKind.Everything(map[string]string{controllerKey: newController})
+		return
+	}
+	d.Look(ctx)
+	for _, g := range templateTable.Groups {
+		if g.Volume != nil && d.remakes(g) {
+			d.Replaces.Append(settings.At(g.Name))
+		}
+	}
+}
+
+// remakes reports whether a plan has other volumes than there are. PVE changes their options
+// in place, and grows those of what is no template yet. What the disks of an imported one
+// were made from nobody knows.
+func (d *vmDraft) remakes(g *settings.Group) bool {
+	planned, held, real := elementsOf(g, d.Plan.Values[g.Name]), elementsOf(g, d.State.Values[g.Name]), elementsOf(g, settings.Fields(d.Has)[g.Name])
+	for slot, element := range planned {
+		if held[slot] == nil {
+			return true
+		}
+		for _, s := range g.Settings {
+			want := settings.Fields(element)[s.Name]
+			changes := s.Source == settings.Configured && !s.Fixed || s.Name == "import_from" && d.Imported || s.Name == "size_gib" && d.Unfinished()
+			if !changes && !settings.IsSame(want, settings.Fields(held[slot])[s.Name]) && !settings.IsSame(want, settings.Fields(real[slot])[s.Name]) {
+				return true
+			}
+		}
+	}
+	return len(planned) != len(held)
+}
+
+// elementsOf are the devices of a group, by slot or as the only one.
+func elementsOf(g *settings.Group, value attr.Value) map[string]attr.Value {
+	if g.Slots != nil || settings.IsNull(value) {
+		return settings.Entries(value)
+	}
+	return map[string]attr.Value{g.Device: value}
+}
+
+// checkTemplateOfOurs asks the cluster what a new template stands on, or whether it takes
+// a change.
+func (d *vmDraft) checkTemplateOfOurs(ctx context.Context, c *guests.Checker) {
+	if d.Creates() {
+		if !c.CheckNew(ctx) {
+			return
+		}
+		c.CheckNodeOfNew(ctx)
+		for slot, disk := range d.Elements("disks") {
+			d.checkNewDisk(settings.At("disks").AtMapKey(slot), slot, disk)
+		}
+	}
+	c.CheckValues(ctx)
+	if c.CheckPlaced(ctx, d.uses()) && d.Creates() {
+		d.checkVolumes(ctx, c)
+		d.checkImages(ctx, c)
+		d.checkImports(ctx, c)
+	}
+}
+
+// newTemplate is what the client's view calls a template that this run creates under an id which
+// is not known yet.
+const newTemplate = "new template"
+
+// expectsTemplate reports whether this run creates such a template. The CLI plans it before the
+// VMs that refer to it, and its id is never that of the template that they were cloned from.
+func expectsTemplate(client *proxmox.Client) bool {
+	return client != nil && client.View.Expects(newTemplate, "", "")
+}
+
+// planSuccession says what a new template means for the VMs that refer to it, and checks that the
+// one which it replaces can be destroyed.
+func (r *Template) planSuccession(ctx context.Context, d *vmDraft) {
+	switch vmid := d.Config.Values["vmid"]; {
+	case d.Client == nil:
+	case len(d.Replaces) > 0:
+		r.checkLinkedClones(ctx, d.State.Integer("vmid"), d.Diags)
+		if vmid.Equal(d.State.Values["vmid"]) {
+			d.Diags.AddAttributeWarning(path.Root("vmid"), fmt.Sprintf("Template %d is replaced under the same VMID, so its clones keep their disks", d.State.Integer("vmid")),
+				"VMs are replaced or reinstalled when their template changes to another VMID. Remove vmid or change it, or change reinstall.trigger of the VMs.")
+		}
+	case d.Creates():
+		if !settings.IsKnown(vmid) {
+			d.Client.View.Expect(newTemplate, "")
+		}
+		// With -replace only this second plan knows of it, and the CLI drops its warnings.
+		var diags diag.Diagnostics
+		r.checkLinkedClones(ctx, d.Predecessor, &diags)
+		d.Diags.Append(diags.Errors()...)
+		r.Data.Replacements.Defer(diags.Warnings())
+	}
+}
+
+// checkLinkedClones names the linked clones that keep a template from being destroyed, once in a
+// run. Only one that this provider manages can be replaced first.
+func (r *Template) checkLinkedClones(ctx context.Context, vmid int, diags *diag.Diagnostics) {
+	if vmid == 0 || !r.Ready() || !r.Data.Claim("linked clones of "+strconv.Itoa(vmid)) {
+		return
+	}
+	clones, err := linkedClones(ctx, r.Data.Client, vmid)
+	framework.AddWarning(diags, fmt.Sprintf("look for linked clones of template %d", vmid), err)
+	var managed, unmanaged []string
+	for _, clone := range clones {
+		name := proxmox.NameGuest(proxmox.KindVM, clone.VMID, clone.Name, clone.Node)
+		switch {
+		case r.Data.IsDestroyed("guest", strconv.Itoa(clone.VMID)):
+		case isMarked(ctx, r.Data.Client, clone):
+			managed = append(managed, name)
+		default:
+			unmanaged = append(unmanaged, name)
+		}
+	}
+	if len(unmanaged) > 0 {
+		diags.AddError(fmt.Sprintf("Cannot destroy template %d: it has linked clones that this provider does not manage", vmid),
+			strings.Join(unmanaged, "\n")+"\n\nDestroy them, or make them full copies by moving their disks to another storage. "+
+				"To leave the template in place, remove it from the state instead.")
+	}
+	if len(managed) > 0 {
+		diags.AddWarning(fmt.Sprintf("Template %d has linked clones, and cannot be destroyed before them", vmid),
+			strings.Join(managed, "\n")+"\n\nThe apply fails unless it replaces or destroys all of them. "+
+				"For clones with reinstall, set lifecycle { create_before_destroy = true } on the template.")
+	}
+}
+
+// linkedClones finds the VMs whose disks depend on a template's, as far as the token sees them. On
+// LVM-thin none does.
+func linkedClones(ctx context.Context, client *proxmox.Client, vmid int) ([]proxmox.Resource, error) {
+	listed, exists, err := client.View.Guest(ctx, vmid)
+	if err != nil || !exists {
+		return nil, err
+	}
+	template, err := client.View.VMConfig(ctx, listed.Node, vmid)
+	if err != nil {
+		return nil, err
+	}
+	clones := map[int]proxmox.Resource{}
+	for _, base := range template.Volumes() {
+		volumes, err := client.View.Files(ctx, listed.Node, codec.Disk{Volume: base}.Storage(), kind.Content)
+		if err != nil {
+			return nil, err
+		}
+		for _, volume := range volumes {
+			if owner := int(volume.VMID); strings.HasPrefix(volume.VolID, base+"/") {
+				clone, _, _ := client.View.Guest(ctx, owner) // The list was just read.
+				clone.VMID = owner
+				clones[owner] = clone
+			}
+		}
+	}
+	return slices.SortedFunc(maps.Values(clones), func(a, b proxmox.Resource) int { return a.VMID - b.VMID }), nil
+}
+
+// isMarked reports whether a VM carries a marker of this provider.
+func isMarked(ctx context.Context, client *proxmox.Client, vm proxmox.Resource) bool {
+	config, err := client.View.VMConfig(ctx, vm.Node, vm.VMID)
+	if err != nil {
+		return false
+	}
+	_, marked := config.Marker()
+	return marked
+}
