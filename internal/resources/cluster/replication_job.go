@@ -73,7 +73,11 @@ func sendReplicationJob(_ context.Context, _ *proxmox.Client, params url.Values)
 
 // checkReplicationJob refuses a guest of ours, whose jobs are the guest's own.
 func checkReplicationJob(ctx context.Context, c *objects.Change) {
-	id, _, _ := strings.Cut(c.Plan.Text("id"), "-")
+	job := c.Plan
+	if job.Exists() && job.Text("id") == "" {
+		job = c.State // Its guest is replaced, by one that could not get the job at apply.
+	}
+	id, _, _ := strings.Cut(job.Text("id"), "-")
 	vmid, _ := strconv.Atoi(id)
 	guest, there, err := c.Client.View.Guest(ctx, vmid)
 	if err != nil || !there {
