@@ -44,7 +44,10 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 			d.check(ctx, c)
 		}
 	}
-	d.Plan.Save(ctx, &resp.Plan.Raw, d.Diags)
+	if d.Creates() && d.Defaults.ReportInherited && !inherits(d.Config) && settings.IsNull(d.Plan.Values["unprivileged"]) {
+		d.Plan.Values["unprivileged"] = types.BoolValue(true)
+	}
+	d.Save(ctx, resp)
 }
 
 // fill fills the plan.

@@ -30,8 +30,9 @@ var networkGroup = &settings.Group{
 			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[-_.A-Za-z0-9]+$`), "is the name of an interface such as eth0")}},
 			Doc:  "Its name inside the container; `eth0` of `net0` and so on unless set.",
 		},
+		guests.DeprecatedAddresses("ipv4"), guests.DeprecatedAddresses("ipv6"),
 		{
-			Name: "mac_address", Live: settings.AtOnce, Place: settings.Prop{Name: "hwaddr"}, Kept: true,
+			Name: "mac_address", Live: settings.AtOnce, Place: settings.Prop{Name: "hwaddr"}, Kept: true, Filled: true,
 			Form: settings.Text{Fold: strings.ToUpper, Validators: []validator.String{framework.MAC()}},
 			Doc:  "The address. PVE gives each new interface one.",
 		},

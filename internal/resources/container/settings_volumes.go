@@ -51,7 +51,7 @@ var mountGroup = &settings.Group{
 			Doc:  "Where it is mounted inside the container.",
 		},
 		{
-			Name: "volume", Source: settings.Structural, Place: settings.Prop{Name: "volume", Bare: true}, Live: settings.AtOnce,
+			Name: "volume", Source: settings.Structural, Place: settings.Prop{Name: "volume", Bare: true}, Live: settings.AtOnce, Filled: true,
 			Form: settings.Text{Stored: rawLine}, Root: isHostPath,
 			Doc: "PVE's id of an existing volume, or an absolute path of the node: a folder (bind mount) or a device, which PVE takes from root@pam alone, " +
 				"signed in with its password. Leave it out to create a new volume. A volume of another guest is never resized, moved or deleted.",
@@ -80,7 +80,7 @@ var mountGroup = &settings.Group{
 // volumeSettings are those of the root volume and of mount points alike.
 var volumeSettings = []settings.Setting{
 	{
-		Name: "storage", Source: settings.Structural, Place: volumeStorage{}, Live: settings.AtOnce,
+		Name: "storage", Source: settings.Structural, Place: volumeStorage{}, Live: settings.AtOnce, Filled: true,
 		Form: settings.Text{Validators: []validator.String{framework.StorageName()}},
 		Doc: "The storage that holds the volume, with the content `rootdir`; a new one is made on the provider's default unless set. " +
 			"Another storage moves the volume. PVE does that while the container is stopped: one that runs is stopped for it and started again where `reboot` is `auto`.",
