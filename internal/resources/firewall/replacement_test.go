@@ -1,0 +1,96 @@
+package firewall_test
+
+import (
+	"maps"
+	"net/http"
+	"slices"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+)
+
+// fixedVM is a VM with a fixed id on ZFS.
+func fixedVM(attributes object) object {
+	config := object{
+		"vmid": 20000, "name": "web", "node": "pve1", "template": 9000, "storage": "local-zfs", "power": "stopped", "on_destroy": object{"purge": true},
+	}
+	maps.Copy(config, attributes)
+	return config
+}
+
+func mustApply(t *testing.T, r *protocol.Resource, config object) {
+	t.Helper()
+	if said := r.Apply(t, config).Errors(); len(said) > 0 {
+		t.Fatal(said)
+	}
+}
+
+// TestReplacementRestoresImports: a replication job and the rules that an import has found are
+// there after the replacement of a tainted VM.
+func TestReplacementRestoresImports(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	const path = "/nodes/pve1/qemu/20000/firewall"
+	vm := lab.Manage(t, "proxmox_vm")
+	mustApply(t, vm, fixedVM(nil))
+	byHand(t, lab.Hand, http.MethodPost, "/cluster/replication", byhand.Params{"id": "20000-0", "type": "local", "target": "pve2"})
+	byHand(t, lab.Hand, http.MethodPost, path+"/rules", byhand.Params{"type": "in", "action": "DROP", "enable": 1})
+	dependants := map[*protocol.Resource]object{}
+	for _, each := range []struct {
+		kind, id string
+		config   object
+	}{
+		{"proxmox_replication_job", "20000-0", object{"id": "20000-0", "target": "pve2"}},
+		{"proxmox_firewall", "vm/20000", of(20000, nil)},
+	} {
+		imported, said := lab.Import(t, each.kind, each.id, nil)
+		if imported == nil {
+			t.Fatal(said)
+		}
+		wantEmpty(t, lab, imported, each.config)
+		dependants[imported] = each.config
+	}
+
+	lab.NextRun(t)
+	vm.Refresh(t)
+	planned(t, lab.Manage(t, "proxmox_vm"), fixedVM(nil)).Says(t, "firewall vm/20000 (rules: 1)")
+	for dependant, config := range dependants {
+		if plan, said := dependant.Plan(t, config); plan == nil || !slices.Equal(plan.Changes(t), []string{"reapply"}) {
+			t.Fatalf("no update is planned of %v: %s", config, said)
+		}
+	}
+	lab.NextRun(t)
+	mustApply(t, vm, nil)
+	mustApply(t, vm, fixedVM(nil))
+	for dependant, config := range dependants {
+		mustApply(t, dependant, config)
+	}
+	wantRules(t, lab.Hand, path, "in DROP")
+	if !lists(t, lab.Hand, "/cluster/replication", map[string]string{"id": "20000-0", "target": "pve2"}) {
+		t.Error("the replication job is gone")
+	}
+	for dependant, config := range dependants {
+		wantEmpty(t, lab, dependant, config)
+	}
+}
+
+// TestReplacementNamesOwnDataDisks: neither the boot disk nor another guest's volume is lost data.
+func TestReplacementNamesOwnDataDisks(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	disks := object{"scsi1": object{"size_gib": 1}}
+	vm := lab.Manage(t, "proxmox_vm")
+	mustApply(t, vm, fixedVM(object{"disks": disks}))
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 500, byhand.Params{"scsi0": "local-zfs:1"}))
+	protocol.Must(t, lab.Hand.Configure(t.Context(), 20000, byhand.Params{"scsi2": "local-zfs:vm-500-disk-0"}))
+	for name, config := range map[string]object{"replacement": fixedVM(object{"disks": disks, "template": 9001}), "destruction": nil} {
+		lab.NextRun(t)
+		vm.Refresh(t)
+		said := planned(t, vm, config)
+		said.Single(t, `VM 20000 "web" has data disks`, "scsi1: local-zfs:vm-20000-")
+		if said.Mention("scsi0") || said.Mention("scsi2") {
+			t.Errorf("the %s warns of other disks: %s", name, said)
+		}
+	}
+}
