@@ -52,6 +52,10 @@ func TestReplacementRestoresImports(t *testing.T) {
 		dependants[imported] = each.config
 	}
 
+	job, _ := lab.Import(t, "proxmox_replication_job", "20000-0", nil)
+	_, said := job.Plan(t, object{"id": protocol.Unknown, "target": "pve2"})
+	said.Errors().Says(t, "has its own replication") // With an automatic id, before anything is destroyed.
+
 	lab.NextRun(t)
 	vm.Refresh(t)
 	planned(t, lab.Manage(t, "proxmox_vm"), fixedVM(nil)).Says(t, "firewall vm/20000 (rules: 1)")
