@@ -6,9 +6,9 @@ import (
 	"testing"
 )
 
-// BenchmarkFirewall creates, changes and destroys a security group of 200 and of 2,000 rules.
+// BenchmarkFirewallRules creates, changes and destroys a security group of 200 and of 2,000 rules.
 // The change gives every rule another port.
-func BenchmarkFirewall(b *testing.B) {
+func BenchmarkFirewallRules(b *testing.B) {
 	for _, n := range []int{200, 2000} {
 		b.Run(strconv.Itoa(n), func(b *testing.B) {
 			d := newDriver(b, swift, n, "rule")

@@ -81,7 +81,7 @@ func TestKilledInAnUpdate(t *testing.T) {
 	if diagnostics := d.Refresh(t); len(diagnostics) != 0 {
 		t.Error(diagnostics)
 	}
-	if diagnostics := destroy(t, d.Resource); len(diagnostics) != 0 {
+	if diagnostics := destroy(t, d.Resource); len(diagnostics) != 1 || !diagnostics.Warnings().Mention("has data disks") {
 		t.Error(diagnostics)
 	}
 }
