@@ -33,7 +33,7 @@ func (s *settings) options(diags *diag.Diagnostics) proxmox.Options {
 			CAFile:            s.caFile.value,
 			CAPEM:             []byte(s.caPEM.value),
 			Fingerprint:       s.fingerprint.value,
-			Insecure:          s.readInsecure(diags),
+			Insecure:          s.insecure.readBool(diags),
 			Cluster:           s.cluster.value,
 
 			Headers:               s.readHeaders(diags),
@@ -132,15 +132,16 @@ func (s *settings) readHeaders(diags *diag.Diagnostics) map[string]string {
 	return headers
 }
 
-func (s *settings) readInsecure(diags *diag.Diagnostics) bool {
-	if !s.insecure.given() {
+// readBool reads a flag that is false unless given.
+func (s *setting) readBool(diags *diag.Diagnostics) bool {
+	if !s.given() {
 		return false
 	}
-	insecure, err := strconv.ParseBool(s.insecure.value)
+	flag, err := strconv.ParseBool(s.value)
 	if err != nil {
-		s.insecure.fail(diags, fmt.Sprintf("must be true or false; %q is neither", s.insecure.value))
+		s.fail(diags, fmt.Sprintf("must be true or false; %q is neither", s.value))
 	}
-	return insecure
+	return flag
 }
 
 // readRange reads a range of guest ids.

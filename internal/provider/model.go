@@ -33,6 +33,8 @@ type model struct {
 	Limits        *limitsModel     `tfsdk:"limits"`
 	Timeouts      *timeoutsModel   `tfsdk:"timeouts"`
 	FenceScope    *fenceScopeModel `tfsdk:"fence_scope"`
+
+	ReportInherited *bool `tfsdk:"report_inherited_values"`
 }
 
 type vmidRangeModel struct {

@@ -103,6 +103,7 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	data.Client = client
 	data.VMIDRange = options.VMIDRange
 	data.Defaults = settings.defaults()
+	data.Defaults.ReportInherited = settings.reportInherited.readBool(&resp.Diagnostics)
 	data.Timeouts = settings.timeouts(&resp.Diagnostics)
 	data.Templates = &framework.ProviderData{
 		Client: client.Templates(), VMIDRange: options.TemplateRange, Defaults: data.Defaults, Timeouts: data.Timeouts, OfTemplates: true,

@@ -34,6 +34,11 @@ func (p *proxmoxProvider) Schema(_ context.Context, _ provider.SchemaRequest, re
 				MarkdownDescription: "Further nodes of the same cluster, tried in order while those before them cannot be reached. " +
 					"Environment: `PROXMOX_FALLBACK_ENDPOINTS`, separated by commas.",
 			},
+			"report_inherited_values": schema.BoolAttribute{
+				Optional: true,
+				MarkdownDescription: "Whether `proxmox_vm` and `proxmox_container` also report the settings that they do not configure, such as `memory.mib` from the template. " +
+					"They never cause a diff, but make the plan of a new guest longer. Defaults to `false`, which leaves them null. Environment: `PROXMOX_REPORT_INHERITED_VALUES`.",
+			},
 			"insecure": schema.BoolAttribute{
 				Optional: true,
 				MarkdownDescription: "Accept any certificate. Each run warns of it. Excludes `ca_file`, `ca_pem` and `tls_fingerprint`. " +

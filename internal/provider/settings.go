@@ -38,6 +38,7 @@ type settings struct {
 	clientKeyFile, clientKeyPEM                          *setting
 	cluster, vmidRange, templateRange                    *setting
 	node, storage, bridge, pool                          *setting
+	reportInherited                                      *setting
 
 	limits                                  *setting
 	requests, tasksPerNode, tasksPerStorage *setting
@@ -91,6 +92,7 @@ func newSettings(config model, env lookup) *settings {
 		storage:           nested(defaults, "storage", "PROXMOX_STORAGE", config.Defaults.Storage),
 		bridge:            nested(defaults, "bridge", "PROXMOX_BRIDGE", config.Defaults.Bridge),
 		pool:              nested(defaults, "pool", "PROXMOX_POOL", config.Defaults.Pool),
+		reportInherited:   root("report_inherited_values", "PROXMOX_REPORT_INHERITED_VALUES", boolText(config.ReportInherited)),
 		limits:            root("limits", "", nil),
 		requests:          nested(limits, "requests", "PROXMOX_LIMIT_REQUESTS", numberText(config.Limits.Requests)),
 		tasksPerNode:      nested(limits, "tasks_per_node", "PROXMOX_LIMIT_TASKS_PER_NODE", numberText(config.Limits.TasksPerNode)),
@@ -109,7 +111,7 @@ func newSettings(config model, env lookup) *settings {
 	s.readTrust(env)
 	s.readCredentials(env)
 	for _, alone := range []*setting{
-		s.cluster, s.vmidRange, s.templateRange, s.node, s.storage, s.bridge, s.pool,
+		s.cluster, s.vmidRange, s.templateRange, s.node, s.storage, s.bridge, s.pool, s.reportInherited,
 		s.requests, s.tasksPerNode, s.tasksPerStorage, s.create, s.read, s.update, s.remove,
 	} {
 		fill(env, alone)
