@@ -71,12 +71,13 @@ var pages = map[string]page{
 	"resources/proxmox_image":     {capabilities: []string{"image", "image.url"}},
 	"resources/proxmox_seed_iso":  {capabilities: []string{"seed_iso"}},
 	"resources/proxmox_snapshot":  {capabilities: []string{"snapshot"}},
+	"resources/proxmox_volume":    {capabilities: []string{"volume", "id-ledger", "vm.migrate"}},
 	"resources/proxmox_template":  {capabilities: []string{"vm.create-without-template", "vm.import", "vm.copy-disk", "vm.cloud-init", "vm.cdrom", "vm.hardware"}},
-	"resources/proxmox_container": {capabilities: []string{"container.create", "id-ledger", "container.clone", "container.restore", "container.privileged", "container.migrate", "pool.join", "guest.ha", "guest.replication"}},
+	"resources/proxmox_container": {capabilities: []string{"container.create", "id-ledger", "container.clone", "container.restore", "container.privileged", "container.migrate", "pool.join", "guest.ha", "guest.replication", "volume.attach"}},
 	"resources/proxmox_vm": {capabilities: []string{
 		"vm.create", "vm.create-without-template", "vm.restore", "vm.import", "vm.copy-disk", "id-ledger", "vm.cloud-init", "vm.cloud-init-regenerate", "vm.cloud-init-status", "vm.addresses", "seed_iso", "vm.seed", "vm.cdrom",
 		"vm.hardware", "vm.usb", "vm.pci", "vm.virtiofs", "vm.hwrng", "vm.startup-order", "vm.migrate", "vm.create-elsewhere", "pool.join",
-		"guest.ha", "guest.replication",
+		"guest.ha", "guest.replication", "volume.attach",
 	}},
 
 	"data-sources/proxmox_backups": {reads: []privileges.Need{
@@ -100,6 +101,7 @@ var pages = map[string]page{
 	"data-sources/proxmox_vm":          {capabilities: []string{"vms.list", "vm.addresses"}, reads: []privileges.Need{readsGuest}},
 
 	"list-resources/proxmox_vm":        {capabilities: []string{"vms.list"}},
+	"list-resources/proxmox_volume":    {capabilities: []string{"vms.list"}},
 	"list-resources/proxmox_container": {capabilities: []string{"vms.list"}},
 	"list-resources/proxmox_firewall":  {capabilities: []string{"vms.list"}},
 	"list-resources/proxmox_image":     {reads: []privileges.Need{readsStorages}},

@@ -33,6 +33,7 @@ import (
 	"terraform-provider-proxmox/internal/resources/snapshot"
 	"terraform-provider-proxmox/internal/resources/ticket"
 	"terraform-provider-proxmox/internal/resources/vm"
+	"terraform-provider-proxmox/internal/resources/volume"
 )
 
 // Resources lists the constructors of the resources, and of the packed variants of
@@ -49,6 +50,7 @@ func (p *proxmoxProvider) Resources(context.Context) []func() resource.Resource 
 		snapshot.New,
 		vm.NewTemplate,
 		func() resource.Resource { return vm.New() },
+		func() resource.Resource { return volume.New() },
 		packed.Of(func() packed.Resource { return container.New() }),
 		packed.Of(func() packed.Resource { return firewall.New() }),
 		packed.Of(func() packed.Resource { return vm.New() }),
@@ -100,5 +102,6 @@ func (p *proxmoxProvider) ListResources(context.Context) []func() list.ListResou
 		image.NewList,
 		seediso.NewList,
 		vm.NewList,
+		volume.NewList,
 	)
 }
