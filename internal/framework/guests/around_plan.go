@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/framework"
@@ -14,9 +15,9 @@ import (
 )
 
 // planAround plans HA and replication.
-func (d *Draft) planAround(p settings.Planner) {
+func (d *Draft) planAround(p settings.Planner, config, state attr.Value) {
 	if hasAround(d.Plan) {
-		d.Plan.Put(p.Object(around, path.Empty(), d.Config.Object(), d.State.Object()))
+		d.Plan.Put(p.Object(around, path.Empty(), config, state))
 	}
 }
 

@@ -203,8 +203,9 @@ func (d *Draft) OnlyImported() bool {
 
 func (d *Draft) planTable(keepLocal bool) {
 	p := settings.Planner{Applied: d.Applied, KeepLocal: keepLocal}
-	d.Plan.Put(p.Object(d.Kind.Table, path.Empty(), d.Config.Object(), d.State.Object()))
-	d.planAround(p)
+	config, state := d.Config.Object(), d.State.Object() // Each checks the type of every value.
+	d.Plan.Put(p.Object(d.Kind.Table, path.Empty(), config, state))
+	d.planAround(p, config, state)
 	if d.sameTags {
 		d.Plan.Values[tagsName] = d.State.Values[tagsName]
 	}
