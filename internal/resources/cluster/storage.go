@@ -28,7 +28,7 @@ var storage = objects.Kind{
 		"It also **erases the encryption key** of a `pbs` storage, so that is refused unless `allow_encryption_key_deletion` is set.",
 	List: storagesPath, Item: storagesPath + "/{storage}", Guarded: true, Scope: "storage",
 	Types:    []string{"dir", "nfs", "cifs", "lvm", "lvmthin", "zfspool", "btrfs", "pbs", "cephfs", "rbd", "iscsi", "esxi"},
-	Validate: validateStorage, Check: checkStorage, Sent: sendStorage, Deletion: storageDeletion,
+	Validate: validateStorage, Adjust: adoptBase, Check: checkStorage, Sent: sendStorage, Deletion: storageDeletion,
 	Settings: settings.Group{
 		Settings: []settings.Setting{
 			{

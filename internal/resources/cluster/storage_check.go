@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/framework/objects"
@@ -122,6 +123,21 @@ func sendStorage(_ context.Context, _ *proxmox.Client, params url.Values) error 
 		params.Del("shared")
 	}
 	return nil
+}
+
+// adoptBase keeps an LVM storage from being replaced when a configuration begins to name the
+// base that it has had all along, which is read only once it is configured or imported.
+func adoptBase(ctx context.Context, c *objects.Change) {
+	held, planned := settings.Fields(c.State.Values["lvm"]), settings.Fields(c.Plan.Values["lvm"])
+	if held == nil || !settings.IsNull(held["base"]) || !settings.IsKnown(planned["base"]) {
+		return
+	}
+	found, err := c.Current(ctx)
+	framework.AddError(c.Diags, "read the base of storage "+c.State.Text("name"), err)
+	if found["base"] == settings.TextOf(planned["base"]) {
+		held["base"] = planned["base"]
+		c.State.Values["lvm"] = types.ObjectValueMust(c.State.Values["lvm"].(types.Object).AttributeTypes(ctx), held)
+	}
 }
 
 var directoryPath = regexp.MustCompile(`^/[-/a-zA-Z0-9_.@]+$`)

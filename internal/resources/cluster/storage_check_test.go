@@ -193,6 +193,16 @@ func TestLVMOnISCSI(t *testing.T) {
 	settle(t, lab, lab.Manage(t, "proxmox_storage"), lvm)
 	// A configuration that does not name the base must not replace the storage.
 	wantSettled(t, lab, mustImport(t, lab, "proxmox_storage", "disks"), with(lvm, o{"lvm": o{"volume_group": "vg0"}}))
+	older := o{"name": "older", "lvm": o{"volume_group": "vg1"}}
+	object := created(t, lab, "proxmox_storage", older)
+	call{http.MethodDelete, "/storage/older", nil}.make(t, lab)
+	post(t, lab, "/storage", byhand.Params{"storage": "older", "type": "lvm", "vgname": "vg1", "base": "san:0.0.2.scsi-37"})
+	wantSettled(t, lab, object, older) // As the state of an earlier release.
+	older["lvm"] = o{"volume_group": "vg1", "base": "san:0.0.2.scsi-37"}
+	if plan, _ := object.Plan(t, older); len(plan.Replace) != 0 {
+		t.Errorf("naming the base that it has replaces it: %v", plan.Replace)
+	}
+	settle(t, lab, object, older)
 	planOf(t, lab, target, with(san, o{"name": "san2"})).Single(t, "used by storage disks", "replace_triggered_by")
 	target.Apply(t, nil).Single(t, "it is in use", "storage disks")
 }
