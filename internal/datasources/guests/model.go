@@ -71,7 +71,7 @@ func (g *guest) wanted(ha map[string]proxmox.HAResource) {
 }
 
 // details takes in a guest's configuration. A container that holds the volumes of
-// another carries a marker, and is nobody's resource.
+// another, and the holder of a proxmox_volume, carry a marker and are no managed guests.
 func (g *guest) details(config *proxmox.GuestConfig) {
 	marker, marked := config.Marker()
 	onBoot := config.Wanted("onboot") == "1"
@@ -79,7 +79,7 @@ func (g *guest) details(config *proxmox.GuestConfig) {
 	if vmid, holds := lifecycle.HoldsFor(config); holds {
 		marked, g.HeldFor = false, new(int64(vmid))
 	}
-	if marked {
+	if marked = marked && !lifecycle.HoldsVolumes(config); marked {
 		g.UID = &marker.UID
 	}
 	for _, slot := range slices.Sorted(maps.Keys(config.Current)) {
