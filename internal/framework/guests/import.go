@@ -186,6 +186,8 @@ func (s *search) claim(config *proxmox.GuestConfig) (proxmox.Guest, error) {
 	marker, marked := config.Marker()
 	heldFor, holds := lifecycle.HoldsFor(config)
 	switch {
+	case lifecycle.HoldsVolumes(config):
+		return guest, fmt.Errorf("%s is the holder of a volume: import its disk as a proxmox_volume, by the volume's id", who)
 	case holds:
 		return guest, fmt.Errorf("%s holds volumes of container %d, whose reinstallation was not finished: apply that one, which then destroys this one", who, heldFor)
 	case !marked && !s.adopts:

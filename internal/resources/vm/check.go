@@ -22,7 +22,7 @@ func (d *vmDraft) checkSettings() {
 	var fresh []string
 	for slot, disk := range d.Elements("disks") {
 		d.checkDisk(settings.At("disks").AtMapKey(slot), slot, disk)
-		if d.Device(slot) == "" && settings.IsNull(disk["attach"]) && settings.IsNull(disk["host_device"]) {
+		if d.Device(slot) == "" && settings.IsNull(disk["attach"]) && settings.IsNull(disk["host_device"]) && !isHeld(disk) {
 			fresh = append(fresh, slot)
 		}
 	}
@@ -86,6 +86,7 @@ func (d *vmDraft) checkGrowth(at path.Path, slot string, want attr.Value, real c
 
 func (d *vmDraft) checkNewDisk(at path.Path, slot string, disk map[string]attr.Value) {
 	switch {
+	case isHeld(disk):
 	case !settings.IsNull(disk["host_device"]):
 		d.checkHostDevice(at, slot, codec.Disk{}, disk)
 	case !settings.IsNull(disk["attach"]) && !settings.IsNull(disk["import_from"]):

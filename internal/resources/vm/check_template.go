@@ -72,7 +72,7 @@ func (d *vmDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 			d.Diags.AddAttributeError(at, slot+" comes back from the backup as a volume", "PVE restores nothing to a device of the node. Leave host_device out, and give the VM a storage.")
 		case device:
 			d.Diags.AddAttributeWarning(at, slot+" is not restored", "It is the node's device as it is now. Two VMs that run with one device destroy its data: keep the original stopped.")
-		case !held && settings.IsNull(disk["import_from"]):
+		case !held && settings.IsNull(disk["import_from"]) && !isHeld(disk):
 			lacking = append(lacking, slot)
 		}
 	}

@@ -46,7 +46,7 @@ func (a *vmApply) configure(ctx context.Context) error {
 		return err
 	}
 	a.Configured = true
-	return nil
+	return a.noteHeld(ctx)
 }
 
 // write writes the configuration, without what the node does not know. PVE
@@ -187,8 +187,8 @@ func (a *vmApply) newDisk(config *proxmox.GuestConfig, slot string, planned map[
 	if volume := settings.TextOf(planned["attach"]); volume != "" {
 		return volume, checkUnused(config, slot, volume)
 	}
-	if device := settings.TextOf(planned["host_device"]); device != "" {
-		return device, nil
+	if existing := cmp.Or(heldVolumes(a.Config)[slot], settings.TextOf(planned["host_device"])); existing != "" {
+		return existing, nil
 	}
 	image, size := settings.TextOf(planned["import_from"]), "0" // PVE wants no other beside an image.
 	if wanted, _ := planned["size_gib"].(types.Float64); image == "" && settings.IsKnown(wanted) {

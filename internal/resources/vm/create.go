@@ -43,6 +43,9 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 }
 
 func (a *vmApply) make(ctx context.Context) error {
+	if err := a.checkHeldFree(ctx); err != nil {
+		return err
+	}
 	switch {
 	case guests.IsRestored(a.Plan):
 		return a.Restore(ctx, a.storageOfClone())

@@ -13,6 +13,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	if d == nil {
 		return
 	}
+	deleteHeldSnapshots(ctx, d)
 	if d.Destroy(ctx) {
 		deleteSeeds(ctx, d.Client, d.State, loadSeedNote(ctx, req.Private, d.Diags), d.Diags)
 	}

@@ -18,6 +18,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 // fillImported fills what a VM is given when it is made, in the first read of one that
 // is imported.
 func fillImported(state settings.Document, config *proxmox.GuestConfig) {
+	importHeld(state, config.VMID)
 	// 0 stands for the template that PVE does not name.
 	state.Values["template"] = types.Int64Value(0)
 	if storage := bootStorage(config); storage != "" {

@@ -61,7 +61,7 @@ func (d *vmDraft) refuseNoSystem() {
 		}
 	}
 	for _, disk := range d.Elements("disks") {
-		if !settings.IsNull(disk["import_from"]) || !settings.IsNull(disk["host_device"]) {
+		if !settings.IsNull(disk["import_from"]) || !settings.IsNull(disk["host_device"]) || isHeld(disk) {
 			return
 		}
 	}

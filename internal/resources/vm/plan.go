@@ -41,15 +41,18 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	ctx, begun, cancel := r.BeginPlan(ctx, req, resp)
 	defer cancel()
 	if begun == nil {
+		r.planRelease(ctx, req, &resp.Diagnostics)
 		return
 	}
 	d := &vmDraft{Draft: begun, seed: loadSeedNote(ctx, req.Private, begun.Diags), reinstalls: loadReinstalls(ctx, req.Private, begun.Diags)}
 	d.fill(ctx)
 	r.PlanReplacement(ctx, begun, req, resp)
+	d.planHeld(r.Data)
 	if d.NeedsCheck() {
 		d.checkSettings()
 		if c := r.NewChecker(ctx, begun, d.scope(), d.storages()); c != nil {
 			d.check(ctx, c)
+			d.checkHeld(ctx, c, r.Data)
 		}
 	}
 	d.planInherited()
@@ -210,7 +213,7 @@ func (d *vmDraft) storages() map[string]path.Path {
 // eachVolume visits the configured volumes, with the attributes of each.
 func (d *vmDraft) eachVolume(visit func(slot string, at path.Path, volume map[string]attr.Value)) {
 	for slot, disk := range d.Elements("disks") {
-		if settings.IsNull(disk["host_device"]) {
+		if settings.IsNull(disk["host_device"]) && !isHeld(disk) {
 			visit(slot, settings.At("disks").AtMapKey(slot), disk)
 		}
 	}

@@ -26,7 +26,7 @@ var disksGroup = &settings.Group{
 			Form: settings.Gib{Validators: []validator.Float64{float64validator.AtLeast(1.0 / 1024), settings.WholeMiB{}}},
 			Doc:  "The size in GiB, whole MiB. A disk only grows: a smaller size is refused in the plan.",
 		},
-		volumeStorageSetting, removalSetting,
+		volumeStorageSetting, removalSetting, heldSetting,
 		{
 			Name: "import_from", Source: settings.Local, Kept: true,
 			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(diskSource, "is the volume id of a disk image, such as local:import/debian.qcow2")}},

@@ -20,7 +20,8 @@ import (
 // templateTable has the settings of a VM that its clones inherit, and what its disks are
 // made from.
 var templateTable = unfilled(table.Without(func(s *settings.Setting) bool {
-	return s.IsDerived() || s.Name == "host_device" || s.Source == settings.Local && !slices.Contains([]string{"import_from", "unknown_disks", "password_wo_version"}, s.Name)
+	return s.IsDerived() || s.Name == "host_device" || s.Name == heldName ||
+		s.Source == settings.Local && !slices.Contains([]string{"import_from", "unknown_disks", "password_wo_version"}, s.Name)
 }, "on_boot", startupGroup.Name, migrationGroup.Name))
 
 // unfilled has a table report nothing that is not configured.

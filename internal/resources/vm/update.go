@@ -18,6 +18,9 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	a := &vmApply{Apply: begun, seed: seedWork{note: note}, reinstalls: loadReinstalls(ctx, req.Private, &resp.Diagnostics)}
 	a.reinstalls.decide(a.Config, a.Plan, a.State)
 	finished := a.Run(ctx, func(ctx context.Context) error {
+		if err := a.checkHeldFree(ctx); err != nil {
+			return err
+		}
 		if !a.First && (a.reinstalls.wanted || a.reinstalls.unfinished) {
 			return a.reinstall(ctx)
 		}
