@@ -101,6 +101,9 @@ func (s *server) ValidateResourceConfig(
 	return s.Server.ValidateResourceConfig(ctx, &sent)
 }
 
+// lenient ignores attributes that the schema lacks, as the framework does.
+var lenient = tfprotov6.UnmarshalOpts{ValueFromJSONOpts: tftypes.ValueFromJSONOpts{IgnoreUndefinedAttributes: true}}
+
 // UpgradeResourceState reads a state of the resource's own version, which is what
 // the CLI asks for each state that it reads, and leaves others to the framework.
 func (s *server) UpgradeResourceState(ctx context.Context, req *tfprotov6.UpgradeResourceStateRequest) (*tfprotov6.UpgradeResourceStateResponse, error) {
@@ -109,8 +112,9 @@ func (s *server) UpgradeResourceState(ctx context.Context, req *tfprotov6.Upgrad
 		return s.Server.UpgradeResourceState(ctx, req)
 	}
 	typ := v.full(ctx).typ
-	// The framework overlooks attributes that are no more too.
-	lenient := tfprotov6.UnmarshalOpts{ValueFromJSONOpts: tftypes.ValueFromJSONOpts{IgnoreUndefinedAttributes: true}}
+	if encoded, done := transcode(typ, req.RawState.JSON); done {
+		return &tfprotov6.UpgradeResourceStateResponse{UpgradedState: &tfprotov6.DynamicValue{MsgPack: encoded}}, nil
+	}
 	state, err := req.RawState.UnmarshalWithOpts(typ, lenient)
 	if err != nil {
 		return s.Server.UpgradeResourceState(ctx, req)
