@@ -29,6 +29,8 @@ func (u unpacked) Resources(ctx context.Context) []func() resource.Resource {
 func TestPackedAndNot(t *testing.T) {
 	t.Parallel()
 	type object = protocol.Object
+	https := object{"direction": "in", "action": "ACCEPT", "macro": "HTTPS", "comment": "public"}
+	ssh := object{"direction": "in", "action": "DROP", "protocol": "tcp", "destination_port": "22"}
 	for kind, course := range map[string][]object{
 		"proxmox_vm": {
 			{"name": "web", "template": 9000, "node": "pve1", "power": "stopped", "cpu": object{"cores": 2}, "tags": []any{"b", "a"}, "disks": object{"scsi0": object{"size_gib": 5}}},
@@ -38,6 +40,11 @@ func TestPackedAndNot(t *testing.T) {
 		"proxmox_container": {
 			{"hostname": "db", "template": containerImage, "node": "pve1", "power": "stopped", "features": object{"nesting": true}, "mount_points": object{"mp0": object{"path": "/data", "size_gib": 1, "backup": true}}},
 			{"hostname": "db", "template": containerImage, "node": "pve1", "power": "stopped", "memory": object{"mib": 64}},
+		},
+		"proxmox_firewall": {
+			{"scope": object{"security_group": "web"}, "foreign": true, "rules": []any{https}},
+			{"scope": object{"security_group": "web"}, "foreign": true, "rules": []any{ssh, https}},
+			{"scope": object{"security_group": "web"}, "foreign": true, "rules": []any{ssh}},
 		},
 	} {
 		var states [2][]object

@@ -9,7 +9,8 @@
 // state and its identity as ever, and hands it to the variant, which unpacks it for
 // the resource. [Serve] sends what comes for the resource to its variant; the CLI
 // knows of none. The framework's defaults and plan modifiers are not called for
-// such a resource: it decides its plan in ModifyPlan.
+// such a resource: it decides its plan in ModifyPlan. TestPackedSchemasAreSupported
+// rejects them in its schema, and nested sets.
 //
 // Without it a plan of a VM that does not change allocates several times as much. It may
 // go once the framework looks paths up without copying; TestPackedAndNot holds that both

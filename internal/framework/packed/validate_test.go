@@ -1,56 +1,45 @@
 package packed_test
 
 import (
-	"context"
-	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
-	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
-	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
-	"github.com/hashicorp/terraform-plugin-framework/types"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema/booldefault"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema/objectplanmodifier"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema/planmodifier"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema/stringplanmodifier"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/framework/packed"
 	"terraform-provider-proxmox/internal/provider"
-	"terraform-provider-proxmox/internal/resources/container"
-	"terraform-provider-proxmox/internal/resources/firewall"
-	"terraform-provider-proxmox/internal/resources/vm"
 )
 
-// TestAttributesAreValidated holds that validation knows all that the schemas are made
-// of: what it does not know it would leave out.
-func TestAttributesAreValidated(t *testing.T) {
-	plain := []string{"String", "Bool", "Int64", "Float64", "List", "Set", "Map", "Dynamic"}
-	var look func(at string, attribute any)
-	look = func(at string, attribute any) {
-		nested, is := attribute.(schema.NestedAttribute)
-		if !is {
-			if kind := strings.TrimSuffix(strings.TrimPrefix(fmt.Sprintf("%T", attribute), "schema."), "Attribute"); !slices.Contains(plain, kind) {
-				t.Errorf("%s is a %s, whose validators nobody runs", at, kind)
-			}
-			return
-		}
-		object := nested.GetNestedObject()
-		validated, is := object.(interface{ ObjectValidators() []validator.Object })
-		_, single := nested.GetType().(types.ObjectType)
-		if is && !single && len(validated.ObjectValidators()) != 0 {
-			t.Errorf("%s: the elements have validators, which nobody runs", at)
-		}
-		if _, set := nested.GetType().(types.SetType); set {
-			t.Errorf("%s: the elements of a set are not validated", at)
-		}
-		for name, child := range object.GetAttributes() {
-			look(at+"."+name, child)
+// TestPackedSchemasAreSupported checks every resource that the provider registers as packed.
+func TestPackedSchemasAreSupported(t *testing.T) {
+	schemas := packed.SchemasOf(t.Context(), provider.New("test")())
+	if len(schemas) == 0 {
+		t.Fatal("the provider has no packed resource")
+	}
+	for name, each := range schemas {
+		for _, problem := range packed.Unsupported(each) {
+			t.Errorf("%s: %s", name, problem)
 		}
 	}
-	for name, each := range map[string]packed.Resource{"vm": vm.New(), "container": container.New(), "firewall": firewall.New()} {
-		var resp resource.SchemaResponse
-		each.Schema(context.Background(), resource.SchemaRequest{}, &resp)
-		for top, attribute := range resp.Schema.Attributes {
-			look(name+"."+top, attribute)
+}
+
+func TestUnsupportedSchemasAreRejected(t *testing.T) {
+	replace := schema.StringAttribute{PlanModifiers: []planmodifier.String{stringplanmodifier.RequiresReplace()}}
+	for want, attribute := range map[string]schema.Attribute{
+		"a has Default":          schema.BoolAttribute{Default: booldefault.StaticBool(false)},
+		"a has PlanModifiers":    replace,
+		"a.b has PlanModifiers":  schema.SingleNestedAttribute{Attributes: map[string]schema.Attribute{"b": replace}},
+		"a[*] has PlanModifiers": schema.MapNestedAttribute{NestedObject: schema.NestedAttributeObject{PlanModifiers: []planmodifier.Object{objectplanmodifier.RequiresReplace()}}},
+		"a is a nested set":      schema.SetNestedAttribute{},
+		"a is of type Int32":     schema.Int32Attribute{},
+	} {
+		if got := packed.Unsupported(schema.Schema{Attributes: map[string]schema.Attribute{"a": attribute}}); len(got) != 1 || !strings.HasPrefix(got[0], want) {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }
