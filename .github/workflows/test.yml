@@ -48,8 +48,9 @@ jobs:
         include:
           - { cli: terraform, version: 1.11.4 }
           # From 1.14 on it has actions and queries, which the others skip.
+          - { cli: terraform, version: 1.15.5 } # as in scripts/conda-clis.sh
           - { cli: terraform, version: latest }
-          - { cli: tofu, version: 1.11.x }
+          - { cli: tofu, version: 1.11.5 } # as in scripts/conda-clis.sh
           - { cli: tofu, version: latest }
     steps:
       - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
