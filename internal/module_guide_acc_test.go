@@ -19,7 +19,7 @@ func TestAccModuleGuide(t *testing.T) {
 	guide := string(read(t, "templates/guides/testing-modules.md"))
 	modules := terraformBlock.FindAllStringSubmatch(guide, -1)
 	tests := regexp.MustCompile("(?s)```hcl\n(.*?)```").FindAllStringSubmatch(guide, -1)
-	if len(modules) != 2 || len(tests) != 1 {
+	if len(modules) != 2 || len(tests) != 2 {
 		t.Fatalf("the guide shows %d configurations and %d tests", len(modules), len(tests))
 	}
 	target := acctest.OnlyLab(t, "it is about the variables that the lab prints")
@@ -37,9 +37,10 @@ func TestAccModuleGuide(t *testing.T) {
 	write(t, workspace.Dir(), "versions.tf", []byte(modules[1][1]))
 	acctest.Must(t, os.Mkdir(filepath.Join(workspace.Dir(), "tests"), 0o700))
 	write(t, filepath.Join(workspace.Dir(), "tests"), "nodes.tftest.hcl", []byte(tests[0][1]))
+	write(t, filepath.Join(workspace.Dir(), "tests"), "mocked.tftest.hcl", []byte(tests[1][1]))
 
 	output, err := workspace.Run(t.Context(), "test", "-no-color")
-	runs := strings.Count(tests[0][1], "run \"")
+	runs := strings.Count(tests[0][1]+tests[1][1], "run \"")
 	if err != nil || !strings.Contains(output, strconv.Itoa(runs)+" passed, 0 failed") {
 		t.Errorf("terraform test: %v\n%s", err, output)
 	}

@@ -18,5 +18,5 @@ resource "proxmox_container" "db" {
 }
 
 output "not_backed_up" {
-  value = [for slot, mount in proxmox_container.db.mount_points : slot if !mount.in_backup]
+  value = [for slot, mount in proxmox_container.db.mount_points : slot if mount.in_backup == false]
 }
