@@ -91,6 +91,21 @@ func (s *ContainerService) MoveMount(ctx context.Context, volume *OwnedVolume, s
 	return s.task(ctx, own, http.MethodPost, []string{"move_volume"}, params, digested)
 }
 
+// MakeTemplate turns a stopped container into a template, and all its volumes into base volumes.
+// PVE responds before its task, vztemplate, has ended.
+func (s *ContainerService) MakeTemplate(ctx context.Context, volumes *OwnedVolumes) error {
+	own, slots := volumes.open()
+	if own == nil || len(slots) != len(own.Config().Volumes()) {
+		return ErrNoPermission
+	}
+	granted, err := s.grantOf(own)
+	if err != nil {
+		return err
+	}
+	defer s.c.View.Drop(granted.node)
+	return s.c.call(granted.guard(ctx, nil), http.MethodPost, s.path(granted.node, granted.vmid, "template"), url.Values{}, nil)
+}
+
 // Interfaces lists the network interfaces that a running container has, the
 // loopback one too; none where it does not run.
 func (s *ContainerService) Interfaces(ctx context.Context, node string, vmid int) ([]AgentInterface, error) {
