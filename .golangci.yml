@@ -49,6 +49,7 @@ linters:
           files: ["**/internal/proxmox/**", "!$test", "!**/pvetest/**"]
           allow:
             - terraform-provider-proxmox/internal/proxmox
+            - terraform-provider-proxmox/internal/textfile
           deny:
             - pkg: github.com/hashicorp
               desc: the client knows no Terraform
@@ -68,6 +69,8 @@ linters:
         seeds-know-nothing-else:
           list-mode: lax
           files: ["**/internal/seed/**", "!$test"]
+          allow:
+            - terraform-provider-proxmox/internal/textfile
           deny:
             - pkg: github.com/hashicorp
               desc: a seed is files and bytes

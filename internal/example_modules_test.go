@@ -3,12 +3,15 @@ package internal_test
 import (
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/ulikunitz/xz"
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/byhand"
@@ -66,8 +69,17 @@ func environment(t *testing.T, target *acctest.Target, module string) map[string
 	switch module {
 	case "talos", "flatcar":
 		disk := "QFI\xfb" + strings.Repeat("\x00", 20) + "\x00\x00\x00\x00\x40\x00\x00\x00" // The head of a qcow2 of 1 GiB.
+		name := "disk"
+		if module == "talos" {
+			var packed strings.Builder
+			writer, err := xz.NewWriter(&packed)
+			acctest.Must(t, err)
+			_, err = writer.Write([]byte(disk))
+			acctest.Must(t, errors.Join(err, writer.Close()))
+			name, disk = "disk.xz", packed.String()
+		}
 		image := map[string]string{
-			"url": target.Serve(t, map[string]string{"disk": disk}) + "disk", "checksum": fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(disk))), "file_name": "talos.qcow2",
+			"url": target.Serve(t, map[string]string{name: disk}) + name, "checksum": fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(disk))), "file_name": "talos.qcow2",
 		}
 		given, err := json.Marshal(image)
 		acctest.Must(t, err)

@@ -8,7 +8,7 @@ terraform {
 }
 
 variable "image" {
-  description = "The image for NoCloud (factory.talos.dev, platform nocloud), unpacked, with its checksum."
+  description = "The compressed disk image as factory.talos.dev serves it (nocloud-amd64.raw.xz), its checksum, and a name with the version, such as talos-1.11.5.raw."
   type        = object({ url = string, checksum = string, file_name = string })
 }
 
@@ -29,6 +29,9 @@ resource "proxmox_image" "talos" {
   url       = var.image.url
   checksum  = var.image.checksum
   file_name = var.image.file_name
+
+  # The provider downloads the image, unpacks it and uploads it.
+  compression = one(regexall("(?:xz|zst|gz)$", var.image.url))
 }
 
 resource "proxmox_vm" "node" {

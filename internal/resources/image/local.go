@@ -74,7 +74,7 @@ func diskSize(path, name string) int64 {
 			_     [20]byte
 			Size  int64
 		}
-		if binary.Read(file, binary.BigEndian, &header) == nil && string(header.Magic[:]) == "QFI\xfb" {
+		if binary.Read(file, binary.BigEndian, &header) == nil && string(header.Magic[:]) == qcow2Magic {
 			return max(header.Size, 0)
 		}
 	}
@@ -87,15 +87,18 @@ type upload struct {
 	path string
 	size int64
 
-	file *os.File
+	// file is opened at the first read, unless it is given.
+	file io.ReadCloser
 	read int64
 }
 
 func (u *upload) Read(p []byte) (n int, err error) {
 	if u.file == nil {
-		if u.file, err = os.Open(u.path); err != nil {
+		file, err := os.Open(u.path)
+		if err != nil {
 			return 0, err
 		}
+		u.file = file
 	}
 	n, err = u.file.Read(p)
 	if err != nil {

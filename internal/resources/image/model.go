@@ -1,6 +1,7 @@
 package image
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"net/url"
@@ -30,6 +31,8 @@ type model struct {
 	Checksum           types.String   `tfsdk:"checksum"`
 	Compression        types.String   `tfsdk:"compression"`
 	VerifyCertificates types.Bool     `tfsdk:"verify_certificates"`
+	DownloadBy         types.String   `tfsdk:"download_by"`
+	MaxSizeGiB         types.Int64    `tfsdk:"max_size_gib"`
 	SourceFile         types.String   `tfsdk:"source_file"`
 	Appliance          types.String   `tfsdk:"appliance"`
 	VolumeID           types.String   `tfsdk:"volume_id"`
@@ -95,6 +98,28 @@ func (m *model) see(found proxmox.Volume) {
 // hasSource reports whether it is said where the file comes from.
 func (m model) hasSource() bool {
 	return !m.URL.IsNull() || !m.SourceFile.IsNull() || !m.Appliance.IsNull()
+}
+
+// isStaged reports whether the provider downloads or unpacks the file, and then uploads it.
+// A node unpacks only ISO images that it has downloaded, and no xz.
+func (m model) isStaged() bool {
+	if m.Compression.IsNull() {
+		return m.DownloadBy.ValueString() == "provider"
+	}
+	return m.DownloadBy.ValueString() == "provider" || !m.SourceFile.IsNull() || m.Content.ValueString() != "iso" || m.Compression.ValueString() == "xz"
+}
+
+// origin is what the provider reads.
+func (m model) origin() origin {
+	return origin{Download: m.download(), path: m.SourceFile.ValueString(), maxBytes: cmp.Or(m.MaxSizeGiB.ValueInt64(), defaultMaxSizeGiB) << 30}
+}
+
+// capability names the privileges that creating the file takes.
+func (m model) capability() string {
+	if m.URL.IsNull() || m.isStaged() || m.DownloadBy.IsUnknown() || m.Compression.IsUnknown() {
+		return "image"
+	}
+	return "image.url"
 }
 
 // sourceName is the file name of the source, unknown or null like it.

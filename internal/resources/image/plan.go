@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -19,16 +17,6 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 )
-
-// endings are what PVE takes as the end of a name, by content, and how users are told.
-var endings = map[string]struct {
-	form *regexp.Regexp
-	are  string
-}{
-	"import": {regexp.MustCompile(`\.(ova|qcow2|raw|vmdk)$`), ".qcow2, .raw, .vmdk or .ova"},
-	"iso":    {regexp.MustCompile(`\.(?i:iso|img)$`), ".iso or .img"},
-	"vztmpl": {regexp.MustCompile(`\.(?i:tar|tar\.(gz|xz|zst|bz2))$`), ".tar.gz, .tar.xz, .tar.zst, .tar.bz2 or .tar"},
-}
 
 // ModifyPlan decides whether the file is loaded, or another one, and checks that it can be.
 // A plan that changes nothing makes no call.
@@ -49,9 +37,11 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if resp.Diagnostics.HasError() {
 		return
 	}
+	ctx, cancel := r.WithReadTimeout(ctx)
+	defer cancel()
 	d.planNode(ctx, r)
-	d.planName()
-	d.planFile()
+	d.planName(ctx)
+	d.planFile(ctx)
 	if d.creates && !resp.Diagnostics.HasError() && r.Ready() && r.Data.RequireQuorum(ctx, d.diags) {
 		r.check(ctx, &d)
 		d.announce(ctx, r.Data.Client)
@@ -101,47 +91,10 @@ func (d *draft) planNode(ctx context.Context, r *Resource) {
 	}
 }
 
-// planName plans the file's name, which is that of its source unless it is configured.
-func (d *draft) planName() {
-	if d.plan.FileName = d.config.FileName; d.config.FileName.IsNull() {
-		d.plan.FileName = d.config.sourceName()
-	}
-	if d.plan.FileName.IsNull() {
-		d.plan.FileName = d.state.FileName
-	}
-	if d.creates && !d.config.hasSource() {
-		d.diags.AddError("No source is configured", "Say where the file comes from: set url, source_file or appliance. To manage one that is there already, import it.")
-		return
-	}
-	d.checkName()
-}
-
-// checkName refuses a name that PVE would refuse, or change.
-func (d *draft) checkName() {
-	name, content := d.plan.FileName, d.plan.Content
-	switch {
-	case name.IsUnknown() || content.IsUnknown():
-	case !d.config.Appliance.IsNull() && (content.ValueString() != "vztmpl" || !d.config.FileName.IsNull() && !d.config.FileName.Equal(d.config.Appliance)):
-		d.diags.AddAttributeError(path.Root("appliance"), "An appliance is a container template with a name of its own",
-			"Set content to vztmpl, and leave file_name out.")
-	case !d.config.Compression.IsNull() && content.ValueString() != "iso":
-		d.diags.AddAttributeError(path.Root("compression"), "Only ISO images are unpacked", "Proxmox VE unpacks no "+content.ValueString()+" files. Give the URL of one that is not packed.")
-	case !nameForm.MatchString(name.ValueString()):
-		d.diags.AddAttributeError(path.Root("file_name"), fmt.Sprintf("%q is no name for a file", name.ValueString()),
-			"It is the name of the source. Set file_name to one of letters, digits, underscores, dots and hyphens.")
-	case !endings[content.ValueString()].form.MatchString(name.ValueString()):
-		detail := "Files of the content " + content.ValueString() + " end in " + endings[content.ValueString()].are + "."
-		if content.ValueString() == "import" {
-			detail += " A cloud image that is called .img is a qcow2 in most cases (`qemu-img info` tells): set file_name to the name with .qcow2."
-		}
-		d.diags.AddAttributeError(path.Root("file_name"), fmt.Sprintf("%s is no name for the content %s", name.ValueString(), content.ValueString()), detail)
-	}
-}
-
 // planFile plans what is told of the file, and whether it is another one.
-func (d *draft) planFile() {
+func (d *draft) planFile(ctx context.Context) {
 	if d.creates {
-		d.checkLocal()
+		d.checkLocal(ctx)
 	} else {
 		d.compare()
 	}
@@ -158,11 +111,15 @@ func (d *draft) planFile() {
 
 // checkLocal refuses a local file that cannot be uploaded. One that is missing may be written
 // by another resource of the same run.
-func (d *draft) checkLocal() {
+func (d *draft) checkLocal(ctx context.Context) {
 	if d.config.SourceFile.IsNull() || d.config.SourceFile.IsUnknown() {
 		return
 	}
-	switch err := checkFile(d.config.SourceFile.ValueString()); {
+	err := checkFile(d.config.SourceFile.ValueString())
+	if err == nil && compressions[d.config.Compression.ValueString()] != "" && !d.diags.HasError() {
+		_, err = d.config.origin().head(ctx)
+	}
+	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		d.warnMissing()
 	case err != nil:
@@ -237,6 +194,12 @@ func (d *draft) compareLocal() {
 		d.diags.AddAttributeWarning(path.Root("source_file"), "The file cannot be compared with its source", err.Error()+". It is taken for unchanged.")
 		return
 	}
+	if !d.config.Compression.IsNull() { // The state has digest and size of the unpacked file.
+		if d.local.SHA256 != "" && d.local.SHA256 != found.SHA256 {
+			d.replace("sha256")
+		}
+		return
+	}
 	held := cmp.Or(d.state.SHA256.ValueString(), d.local.SHA256)
 	if held != "" && held != found.SHA256 || d.state.isSeen() && found.Size != d.state.SizeBytes.ValueInt64() {
 		d.replace("sha256")
@@ -257,6 +220,9 @@ func verifies(state, plan model) bool {
 	if !plan.Appliance.IsNull() {
 		return state.Appliance.IsNull()
 	}
+	if plan.isStaged() && !state.SHA256.IsNull() && state.SHA256.Equal(plan.digest(localFile{})) {
+		return false // The provider has hashed it.
+	}
 	return plan.Compression.IsNull() && !plan.Checksum.IsNull() && !strings.EqualFold(plan.Checksum.ValueString(), state.Checksum.ValueString())
 }
 
@@ -274,10 +240,7 @@ func (r *Resource) check(ctx context.Context, d *draft) {
 	if _, ok := framework.FindStorage(ctx, client, storages, node, storage, content, path.Root("storage"), d.diags); !ok {
 		return
 	}
-	use := framework.Use{Capability: "image", Action: "keep files on " + storage, Scope: privileges.Scope{"storage": {storage}, "node": {node}}}
-	if !d.config.URL.IsNull() {
-		use.Capability = "image.url"
-	}
+	use := framework.Use{Capability: d.config.capability(), Action: "keep files on " + storage, Scope: privileges.Scope{"storage": {storage}, "node": {node}}}
 	if !use.Check(ctx, client, d.diags) || d.plan.FileName.IsUnknown() {
 		return
 	}
@@ -308,7 +271,7 @@ func (d *draft) announce(ctx context.Context, client *proxmox.Client) {
 			planned.Node = file.Node
 		}
 	}
-	if file.Content == "import" {
+	if file.Content == "import" && d.plan.Compression.IsNull() {
 		planned.DiskSize = diskSize(d.plan.SourceFile.ValueString(), file.Name)
 	}
 	client.View.PlanFile(planned)

@@ -238,7 +238,7 @@ func TestRefusedPlans(t *testing.T) {
 		"a name for another content":    {iso(protocol.Object{"url": url, "file_name": "a.qcow2"}), "a.qcow2 is no name for the content iso"},
 		"an image that is called .img":  {protocol.Object{"storage": "local", "content": "import", "url": "https://x/a.img"}, "a.img is no name for the content import"},
 		"a name that PVE would change":  {iso(protocol.Object{"url": "https://x/a%20b.iso"}), `"a b.iso" is no name for a file`},
-		"packed, and no ISO image":      {protocol.Object{"storage": "local", "content": "import", "url": "https://x/a.raw", "compression": "gz"}, "Only ISO images are unpacked"},
+		"packed, and no ISO image":      {protocol.Object{"storage": "local", "content": "vztmpl", "url": "https://x/a.tar", "compression": "gz"}, "stay compressed"},
 		"no such node":                  {iso(protocol.Object{"url": url, "node": "pve9"}), "There is no node pve9"},
 		"no such storage":               {iso(protocol.Object{"url": url, "storage": "nowhere"}), `There is no storage "nowhere"`},
 		"a storage for other things":    {iso(protocol.Object{"url": url, "storage": "local-lvm"}), `holds no ISO images`},

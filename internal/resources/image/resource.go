@@ -53,13 +53,23 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		}
 		framework.SetPrivate(ctx, resp.Private, privateLocal, local, &resp.Diagnostics)
 	}
-	by, err := client.Storage.Load(ctx, file, plan.source(ctx, local), func(line string) { framework.Log(ctx, line, nil) })
+	source, digest := plan.source(ctx, local), plan.digest(local)
+	if plan.isStaged() {
+		image, err := plan.origin().stage(ctx, file)
+		if err != nil {
+			resp.Diagnostics.AddError(fmt.Sprintf("Cannot prepare %s for the upload", plan.origin()), err.Error()+".\n\nNothing was uploaded.")
+			return
+		}
+		defer image.close()
+		source, digest = image.source(ctx, file.Name), types.StringValue(image.sha256)
+	}
+	by, err := client.Storage.Load(ctx, file, source, func(line string) { framework.Log(ctx, line, nil) })
 	if err != nil {
-		err = privileges.NameLack(ctx, client, err, "image.url", privileges.Scope{"storage": {file.Storage}, "node": {file.Node}})
+		err = privileges.NameLack(ctx, client, err, plan.capability(), privileges.Scope{"storage": {file.Storage}, "node": {file.Node}})
 		addLoadError(&resp.Diagnostics, file, err)
 		return
 	}
-	plan.VolumeID, plan.SHA256 = types.StringValue(file.VolID()), plan.digest(local)
+	plan.VolumeID, plan.SHA256 = types.StringValue(file.VolID()), digest
 	found, there, err := client.Storage.Volume(ctx, file.Node, file.VolID())
 	if err == nil && !there {
 		err = fmt.Errorf("storage %q of node %s does not list it", file.Storage, file.Node)
@@ -149,7 +159,9 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		}
 		framework.AddError(&resp.Diagnostics, "compare "+plan.VolumeID.ValueString()+" with its source", err)
 	}
-	if local, err := readLocal(plan.SourceFile.ValueString(), localFile{}); err == nil {
+	// Of a compressed file nothing else tells that it has changed since the upload.
+	held, _ := framework.GetPrivate[localFile](ctx, req.Private, privateLocal, &resp.Diagnostics)
+	if local, err := readLocal(plan.SourceFile.ValueString(), localFile{}); err == nil && (plan.Compression.IsNull() || held.SHA256 == "" || held.SHA256 == local.SHA256) {
 		framework.SetPrivate(ctx, resp.Private, privateLocal, local, &resp.Diagnostics)
 	}
 	if resp.Diagnostics.HasError() {

@@ -5,6 +5,7 @@ import (
 	"regexp"
 
 	"github.com/hashicorp/terraform-plugin-framework-timeouts/resource/timeouts"
+	"github.com/hashicorp/terraform-plugin-framework-validators/int64validator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
@@ -49,22 +50,33 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			},
 			"file_name": schema.StringAttribute{
 				Optional: true, Computed: true,
-				Validators:          []validator.String{stringvalidator.LengthAtMost(255), stringvalidator.RegexMatches(nameForm, "must be letters, digits, underscores, dots and hyphens")},
-				MarkdownDescription: "The file's name on the storage; that of its source unless set. Many cloud images are called `.img` and are qcow2: name them `.qcow2`.",
+				Validators: []validator.String{stringvalidator.LengthAtMost(255), stringvalidator.RegexMatches(nameForm, "must be letters, digits, underscores, dots and hyphens")},
+				MarkdownDescription: "The file's name on the storage. Defaults to that of its source, without the extension of its `compression`. " +
+					"A disk image called `.img` gets the extension of its format if the provider uploads it; if the node downloads it, name it `.qcow2` or `.raw`.",
 			},
 			"url": schema.StringAttribute{
 				Optional:            true,
 				Validators:          []validator.String{stringvalidator.RegexMatches(urlForm, "must be the http or https URL of a file"), stringvalidator.ConflictsWith(sources[1:]...)},
-				MarkdownDescription: "Where the node loads the file from. The node has to reach it, and uses the proxy of the cluster's options. No secret belongs in it: it stands in the state, and in Proxmox VE's log of the task.",
+				MarkdownDescription: "The URL that the file is downloaded from: by the node, with the proxy of the cluster's options, or by the provider (see `download_by`), with that of `HTTPS_PROXY`. No secret belongs in it: it stands in the state, and in Proxmox VE's log of the task.",
 			},
 			"checksum": schema.StringAttribute{
 				Optional:            true,
 				Validators:          []validator.String{ofURL, stringvalidator.RegexMatches(checksumForm, `must be an algorithm and its checksum in hexadecimal, such as "sha512:…"`)},
-				MarkdownDescription: "The checksum of what is loaded, such as `sha512:…` (or `md5`, `sha1`, `sha224`, `sha256`, `sha384`). Anything else is refused. Another one is another file.",
+				MarkdownDescription: "The checksum of the download, before it is unpacked, such as `sha512:…` (or `md5`, `sha1`, `sha224`, `sha256`, `sha384`). Anything else is refused. Another one is another file.",
 			},
 			"compression": schema.StringAttribute{
-				Optional: true, Validators: []validator.String{ofURL, stringvalidator.OneOf("gz", "lzo", "zst", "bz2")},
-				MarkdownDescription: "What an ISO image at the URL is packed with: `gz`, `lzo`, `zst` or `bz2`. Other contents cannot be unpacked.",
+				Optional: true, Validators: []validator.String{stringvalidator.OneOf("gz", "xz", "zst", "bz2", "lzo")},
+				MarkdownDescription: "The compression of the disk image or ISO image at `url` or in `source_file`: `gz`, `xz`, `zst` or `bz2`, and `lzo` for an ISO image that the node downloads. " +
+					"The file is stored unpacked. Proxmox VE unpacks only ISO images from a URL, and no `xz`; everything else the provider downloads, unpacks and uploads.",
+			},
+			"download_by": schema.StringAttribute{
+				Optional: true, Validators: []validator.String{ofURL, stringvalidator.OneOf("node", "provider")},
+				MarkdownDescription: "Who downloads `url`: the `node`, or the `provider`, which then uploads the file, for nodes without internet access. " +
+					"Defaults to the node, unless it cannot unpack the file.",
+			},
+			"max_size_gib": schema.Int64Attribute{
+				Optional: true, Validators: []validator.Int64{int64validator.Between(1, 1<<20)},
+				MarkdownDescription: "The largest file, unpacked, that the provider downloads or unpacks. Defaults to 64.",
 			},
 			"verify_certificates": schema.BoolAttribute{
 				Optional:            true,

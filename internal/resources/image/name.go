@@ -1,0 +1,132 @@
+package image
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+)
+
+// endings are the extensions that PVE takes, by content, and how messages list them.
+var endings = map[string]struct {
+	form *regexp.Regexp
+	are  string
+}{
+	"import": {regexp.MustCompile(`\.(ova|qcow2|raw|vmdk)$`), ".qcow2, .raw, .vmdk or .ova"},
+	"iso":    {regexp.MustCompile(`\.(?i:iso|img)$`), ".iso or .img"},
+	"vztmpl": {regexp.MustCompile(`\.(?i:tar|tar\.(gz|xz|zst|bz2))$`), ".tar.gz, .tar.xz, .tar.zst, .tar.bz2 or .tar"},
+}
+
+var packedEnding = regexp.MustCompile(`\.(gz|xz|zst|bz2|lzo)$`)
+
+// planName plans the file's name, which defaults to that of its source.
+func (d *draft) planName(ctx context.Context) {
+	if d.plan.FileName = d.config.FileName; d.config.FileName.IsNull() {
+		d.plan.FileName = d.defaultName(ctx)
+	}
+	if d.plan.FileName.IsNull() {
+		d.plan.FileName = d.state.FileName
+	}
+	if d.creates && !d.config.hasSource() {
+		d.diags.AddError("No source is configured", "Say where the file comes from: set url, source_file or appliance. To manage one that is there already, import it.")
+		return
+	}
+	if d.checkCompression() {
+		d.checkName()
+	}
+}
+
+// defaultName is the source's name without the extension of its compression. A disk image
+// that is called .img, and passes through the provider, gets the extension of its format.
+func (d *draft) defaultName(ctx context.Context) types.String {
+	source := d.config.sourceName()
+	name := source.ValueString()
+	if packedEnding.MatchString(name) && d.config.Compression.IsUnknown() {
+		return types.StringUnknown()
+	}
+	if name == "" {
+		return source
+	}
+	if !d.config.Compression.IsNull() {
+		name = packedEnding.ReplaceAllString(name, "")
+	}
+	stem, isImg := strings.CutSuffix(name, ".img")
+	switch held := d.state.FileName.ValueString(); {
+	case !isImg, d.config.Content.ValueString() != "import" && !d.config.Content.IsUnknown():
+		return types.StringValue(name)
+	case d.config.Content.IsUnknown(), d.config.DownloadBy.IsUnknown():
+		return types.StringUnknown()
+	case d.config.SourceFile.IsNull() && !d.config.isStaged():
+		return types.StringValue(name)
+	case d.creates:
+		return d.nameByFormat(ctx, stem)
+	case strings.TrimSuffix(held, filepath.Ext(held)) == stem:
+		return d.state.FileName
+	}
+	return types.StringUnknown() // It is replaced, and planned again as a new one.
+}
+
+func (d *draft) nameByFormat(ctx context.Context, stem string) types.String {
+	if d.config.VerifyCertificates.IsUnknown() || d.config.MaxSizeGiB.IsUnknown() || d.config.Compression.IsUnknown() || d.config.Compression.ValueString() == "lzo" {
+		return types.StringUnknown()
+	}
+	head, err := d.config.origin().head(ctx)
+	if err == nil {
+		return types.StringValue(stem + formatOf(head))
+	}
+	if !errors.Is(err, fs.ErrNotExist) {
+		d.diags.AddError("Cannot read the format of "+d.config.origin().String(), err.Error()+".\n\nWith a file_name that ends in .qcow2 or .raw, the plan does not read it.")
+	}
+	return types.StringUnknown()
+}
+
+// checkCompression refuses a compression that whoever gets the file cannot unpack.
+func (d *draft) checkCompression() bool {
+	c, problem := d.config, ""
+	switch compression := c.Compression.ValueString(); {
+	case compression == "" || c.Content.IsUnknown():
+	case c.URL.IsNull() && c.SourceFile.IsNull():
+		problem = "It needs url or source_file."
+	case c.Content.ValueString() == "vztmpl":
+		problem = "Container templates stay compressed on the storage: leave compression out."
+	case compression == "lzo" && c.isStaged():
+		problem = "Only the node unpacks lzo, and only an ISO image that it downloads. Use gz, xz, zst or bz2."
+	case c.DownloadBy.ValueString() == "node" && c.isStaged():
+		problem = "The node unpacks only ISO images, and no xz. Leave download_by out, and the provider downloads and unpacks it."
+	}
+	if problem != "" {
+		d.diags.AddAttributeError(path.Root("compression"), "Cannot unpack the image", problem)
+	}
+	return problem == ""
+}
+
+// checkName refuses a name that PVE would refuse, or change.
+func (d *draft) checkName() {
+	name, content := d.plan.FileName, d.plan.Content
+	switch {
+	case name.IsUnknown() || content.IsUnknown():
+	case !d.config.Appliance.IsNull() && (content.ValueString() != "vztmpl" || !d.config.FileName.IsNull() && !d.config.FileName.Equal(d.config.Appliance)):
+		d.diags.AddAttributeError(path.Root("appliance"), "An appliance is a container template with a name of its own",
+			"Set content to vztmpl, and leave file_name out.")
+	case !nameForm.MatchString(name.ValueString()):
+		d.diags.AddAttributeError(path.Root("file_name"), fmt.Sprintf("%q is no name for a file", name.ValueString()),
+			"It is the name of the source. Set file_name to one of letters, digits, underscores, dots and hyphens.")
+	case !endings[content.ValueString()].form.MatchString(name.ValueString()):
+		detail := "Files of the content " + content.ValueString() + " end in " + endings[content.ValueString()].are + "."
+		switch packed := packedEnding.FindStringSubmatch(name.ValueString()); {
+		case packed != nil && content.ValueString() != "vztmpl":
+			detail += fmt.Sprintf(" To unpack it, set compression = %q, and leave that extension out of file_name.", packed[1])
+		case content.ValueString() == "import":
+			detail += " A cloud image that is called .img is a qcow2 in most cases (`qemu-img info` tells): set file_name to the name with .qcow2."
+		default:
+			detail += " Set file_name."
+		}
+		d.diags.AddAttributeError(path.Root("file_name"), fmt.Sprintf("%s is no name for the content %s", name.ValueString(), content.ValueString()), detail)
+	}
+}
