@@ -63,9 +63,17 @@ type trial struct {
 	gone []string
 	// output is what the last command has printed.
 	output string
+	// succeeded says whether the last apply did, and fencedAt when each fence was performed.
+	succeeded bool
+	fencedAt  map[string]string
+	// lentVolume is the lender's.
+	lentVolume string
 
 	mu        sync.Mutex
 	strangers map[int]stranger
+	loans     map[int]loan
+	// holds are the faults that hold this round's backups.
+	holds []int
 	// tally counts what has happened.
 	tally   map[string]int
 	history []string
@@ -93,11 +101,12 @@ func TestAccChaos(t *testing.T) {
 
 func newTrial(t *testing.T, version string, seed uint64) *trial {
 	t.Helper()
-	target := acctest.New(t, pvelab.Options{Version: version, Speed: fast})
+	target := acctest.New(t, pvelab.Options{Version: version, Speed: fast, Nodes: allNodes})
 	random := rand.New(rand.NewPCG(seed, 0))
 	c := &trial{
 		t: t, seed: seed, version: version, random: random, target: target, workspace: target.Workspace(t), wanted: firstWanted(random),
 		tally: map[string]int{}, strangers: map[int]stranger{}, loose: map[string]bool{}, hand: otherHand(t, target),
+		fencedAt: map[string]string{}, loans: map[int]loan{},
 	}
 	c.workspace.Setenv("TF_LOG_PROVIDER", "TRACE")
 	c.workspace.Setenv("TF_LOG_PATH", filepath.Join(c.workspace.Dir(), logFile))
@@ -126,6 +135,9 @@ func (c *trial) run(length time.Duration) {
 	for end := time.Now().Add(length); time.Now().Before(end) && !c.t.Failed(); {
 		c.wanted.change(c.random)
 		r := draw(c.random)
+		for _, each := range backupDeeds {
+			r.add(each, c.random)
+		}
 		c.begin(r.String())
 		c.rough = r.rough()
 		acctest.Must(c.t, c.workspace.Write(c.wanted.configuration(c.target)))
@@ -167,6 +179,7 @@ func (c *trial) heal() {
 func (c *trial) apply() (string, error) {
 	var err error
 	c.output, err = c.workspace.Apply(context.Background())
+	c.succeeded = err == nil
 	c.settle()
 	return c.output, err
 }
@@ -193,6 +206,7 @@ func (c *trial) end() {
 // run has left in no state, or destroys those that nobody wants any more.
 func (c *trial) takeIn() {
 	c.unlock()
+	c.endLoans()
 	state, err := c.workspace.State()
 	acctest.Must(c.t, err)
 	c.keep(state)
@@ -279,6 +293,7 @@ func (c *trial) unlock() {
 		g := guest{Guest: each, config: c.config(each)}
 		lock := g.config["lock"]
 		if lock == "" || c.isStranger(each.VMID) {
+			c.dropBackupSnapshot(g)
 			continue
 		}
 		c.note("%s %d is left with its lock %q", each.Type, each.VMID, lock)
@@ -302,7 +317,7 @@ func (c *trial) settle() {
 }
 
 func (c *trial) idle() bool {
-	for _, node := range nodes {
+	for _, node := range allNodes {
 		var tasks []struct{}
 		err := c.hand.Call(context.Background(), "GET", fmt.Sprintf("/nodes/%s/tasks", node), byhand.Params{"source": "active"}, &tasks)
 		acctest.Must(c.t, err)

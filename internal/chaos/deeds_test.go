@@ -46,6 +46,8 @@ var deeds = []deed{
 	{name: "take a storage away", do: storage((*trial).storageAway)},
 	{name: "fill a storage", do: storage((*trial).storageFull)},
 	{name: "delete a seed", do: deleteSeed},
+	{name: "lend a volume before", early: true, do: lendVolume},
+	{name: "lend a volume", do: lendVolume},
 }
 
 // doEarly does what is done before the run, and returns what undoes it.
@@ -100,9 +102,10 @@ func (c *trial) perform(d deed) (undo func()) {
 	}
 }
 
-// one draws one of ours, of a kind or of any.
+// one draws one of ours, of a kind or of any. HA may have brought one to the fenced node, where
+// no guest of others may come of it.
 func (c *trial) one(random *rand.Rand, kind string) (guest, error) {
-	all := slices.DeleteFunc(c.ours(), func(g guest) bool { return kind != "" && g.Type != kind })
+	all := slices.DeleteFunc(c.ours(), func(g guest) bool { return kind != "" && g.Type != kind || g.Node == fencedNode })
 	if len(all) == 0 {
 		return guest{}, errNobody
 	}

@@ -18,6 +18,8 @@ type stranger struct {
 	byhand.Guest
 	config map[string]string
 	status string
+	// volumes are nil until they could be listed.
+	volumes map[string]string
 	// tasks are those of its id that there were already: it may be one that was used
 	// before.
 	tasks map[string]bool
@@ -43,6 +45,10 @@ func (c *trial) makeStrangers() {
 	acctest.Must(c.t, c.hand.Task(ctx, http.MethodPost, "/nodes/pve1/lxc", byhand.Params{
 		"vmid": first + 4, "hostname": hostname, "ostemplate": templates[0], "rootfs": "local-lvm:2",
 	}))
+	acctest.Must(c.t, c.hand.Task(ctx, http.MethodPost, "/nodes/"+fencedNode+"/lxc", byhand.Params{
+		"vmid": fencedContainer, "ostemplate": templates[0], "rootfs": "local-lvm:1",
+	}))
+	c.makeLender()
 	guests, err := c.hand.Guests(ctx)
 	acctest.Must(c.t, err)
 	for _, guest := range guests {
@@ -52,7 +58,7 @@ func (c *trial) makeStrangers() {
 
 // addStranger remembers a guest as it is now.
 func (c *trial) addStranger(guest byhand.Guest) {
-	if guest.VMID == fenced {
+	if isFenced(guest.VMID) {
 		return
 	}
 	tasks := map[string]bool{}
@@ -61,16 +67,17 @@ func (c *trial) addStranger(guest byhand.Guest) {
 			tasks[task.UPID] = true
 		}
 	}
+	config := c.readable(guest)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.strangers[guest.VMID] = stranger{guest, c.readable(guest), c.status(guest), tasks}
+	c.strangers[guest.VMID] = stranger{guest, config, c.status(guest), c.volumesOf(guest, config), tasks}
 }
 
 func (c *trial) isStranger(vmid int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	_, is := c.strangers[vmid]
-	return is || vmid == fenced
+	return is || isFenced(vmid)
 }
 
 // config reads a guest's configuration, nil where it has none.
@@ -123,7 +130,7 @@ type task struct {
 
 func (c *trial) tasks() []task {
 	var all []task
-	for _, node := range nodes {
+	for _, node := range allNodes {
 		var tasks []task
 		err := c.hand.Call(context.Background(), http.MethodGet, "/nodes/"+node+"/tasks", byhand.Params{"limit": 100000, "source": "all"}, &tasks)
 		acctest.Must(c.t, err)

@@ -76,12 +76,16 @@ func draw(random *rand.Rand) round {
 		r.tasks = append(r.tasks, fault)
 	}
 	for range random.IntN(5) {
-		each := deeds[random.IntN(len(deeds))]
-		each.random = rand.New(rand.NewPCG(random.Uint64(), 0))
-		each.after = time.Duration(random.IntN(1500)) * time.Millisecond
-		r.deeds = append(r.deeds, each)
+		r.add(deeds[random.IntN(len(deeds))], random)
 	}
 	return r
+}
+
+// add has a deed done in the round.
+func (r *round) add(d deed, random *rand.Rand) {
+	d.random = rand.New(rand.NewPCG(random.Uint64(), 0))
+	d.after = time.Duration(random.IntN(1500)) * time.Millisecond
+	r.deeds = append(r.deeds, d)
 }
 
 func (r round) String() string {
@@ -133,7 +137,8 @@ func (c *trial) inTrouble(r round) string {
 	acctest.Must(c.t, err)
 	ended := make(chan struct{})
 	go func() {
-		c.output, _ = process.Wait() // It may well fail.
+		output, err := process.Wait() // It may well fail.
+		c.output, c.succeeded = output, err == nil
 		close(ended)
 	}()
 	others := make(chan func())
@@ -146,7 +151,9 @@ func (c *trial) inTrouble(r round) string {
 		outcome = kills[r.kill].name
 		<-ended
 	}
-	(<-others)()
+	undoLate := <-others
+	c.endBackups()
+	undoLate()
 	undo()
 	return outcome
 }

@@ -15,6 +15,9 @@ const (
 	secret = "k4nn-Keiner-wissen"
 	// fenced is the VM of others that the configuration may fence.
 	fenced = 101
+	// fencedContainer is all that runs on fencedNode.
+	fencedContainer = 102
+	fencedNode      = "pve4"
 )
 
 var templates = []string{
@@ -25,7 +28,7 @@ var templates = []string{
 // wanted is a configuration: VMs with seeds, the first one with a firewall and a
 // second disk, the last one replaced by a trigger; a container that is reinstalled
 // when its template changes; a security group and some rules of the cluster's; a
-// seed of its own; and the fence of a VM of others.
+// seed of its own; and the fences of a VM of others and of a node.
 type wanted struct {
 	// seeds is where the images are, pool where the guests are and ids are reserved.
 	seeds, pool string
@@ -83,7 +86,7 @@ func rulesTo(first, n int) string {
 }
 
 func (w *wanted) provider(target *acctest.Target) string {
-	block := target.Provider(fmt.Sprintf("fence_scope = { vmids = [%d] }", fenced))
+	block := target.Provider(fmt.Sprintf("fence_scope = { vmids = [%d], nodes = [%q] }", fenced, fencedNode))
 	if w.pool == "" {
 		return block
 	}
@@ -188,7 +191,15 @@ resource "proxmox_fence_action" "it" {
   foreign  = true
   triggers = { round = "%d" }
 }
-`, hostname, templates[w.template], w.memory, secret, w.kept(), rulesTo(8000, w.rules), rulesTo(9000, w.group), rulesTo(9100, w.cluster), w.seeds, w.image, fenced, w.fence)
+
+resource "proxmox_fence_action" "node" {
+  action          = "node.stop-guests"
+  node            = %q
+  foreign         = true
+  require_durable = true
+  refence         = true
+}
+`, hostname, templates[w.template], w.memory, secret, w.kept(), rulesTo(8000, w.rules), rulesTo(9000, w.group), rulesTo(9100, w.cluster), w.seeds, w.image, fenced, w.fence, fencedNode)
 }
 
 // kept are the mount points that a reinstallation keeps.

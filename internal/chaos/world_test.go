@@ -20,6 +20,8 @@ const marker = "terraform-proxmox-uid="
 
 var (
 	nodes = []string{"pve1", "pve2", "pve3"}
+	// allNodes are those and the one that is fenced.
+	allNodes = append(slices.Clone(nodes), fencedNode)
 	// markerLine is the marker with its uid and its guest's id.
 	markerLine = regexp.MustCompile(marker + `([0-9a-f-]{36})/(\d+)`)
 )
@@ -61,7 +63,7 @@ type volume struct {
 // volumes lists what the storages hold that guests and seeds lie on.
 func (c *trial) volumes() []volume {
 	var all []volume
-	for _, node := range nodes {
+	for _, node := range allNodes {
 		for _, storage := range []string{"local-lvm", "local-zfs", "shared-nfs", "seeds"} {
 			var content []volume
 			path := fmt.Sprintf("/nodes/%s/storage/%s/content", node, storage)
@@ -93,6 +95,8 @@ func (c *trial) images() []string {
 func (c *trial) check(when string) {
 	c.t.Helper()
 	c.checkStrangers(when)
+	c.checkForeignVolumes(when)
+	c.checkFences(when)
 	c.checkDoubles(when)
 	c.checkData(when)
 	c.checkVolumes(when)
