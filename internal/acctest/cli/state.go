@@ -30,7 +30,8 @@ type Resource struct {
 // State reads the workspace's state from its file, which costs no run of the CLI.
 func (w *Workspace) State() (State, error) {
 	raw, err := os.ReadFile(filepath.Join(w.dir, "terraform.tfstate"))
-	if errors.Is(err, os.ErrNotExist) {
+	// The CLI creates the file when it locks it, and may be killed before it writes.
+	if errors.Is(err, os.ErrNotExist) || err == nil && len(raw) == 0 {
 		return State{}, nil
 	}
 	if err != nil {
