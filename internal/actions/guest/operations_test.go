@@ -118,3 +118,29 @@ func TestMigrateHAGuestToStorage(t *testing.T) {
 		t.Errorf("with shared volumes only: %s", d)
 	}
 }
+
+// TestStopDuringRestartMigration: the container is off meanwhile, and the migration starts it on
+// the target node.
+func TestStopDuringRestartMigration(t *testing.T) {
+	t.Parallel()
+
+	lab := newLab(t, "9.2")
+	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/lxc/20001/status/start", nil))
+	hold := lab.Hold(t, pvelab.TaskFault{Type: "vzmigrate"})
+	var upid string
+	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/nodes/pve1/lxc/20001/migrate", byhand.Params{"target": "pve2", "restart": 1}, &upid))
+	protocol.Must(t, lab.Faults().Reached(t.Context(), hold))
+	waited := false
+	_, d := lab.InterruptAction(t, "proxmox_container_power", protocol.Object{"vmid": container, "command": "stop", "timeout": "1m"}, func(line string) bool {
+		if strings.HasPrefix(line, "waiting: a migration of container 20001") {
+			waited = true
+			lab.Faults().Release(hold)
+		}
+		return false
+	})
+	lab.Faults().Release(hold)
+	protocol.Must(t, lab.Hand.Wait(t.Context(), upid))
+	if got := powerOn(t, lab, "pve2", container); len(d) != 0 || !waited || got != "stopped" {
+		t.Errorf("the container is %s, waited: %t, %s", got, waited, d)
+	}
+}
