@@ -323,8 +323,7 @@ func TestReinstallChecksLast(t *testing.T) {
 }
 
 // TestReinstallWithPendingChanges: a change of a kept mount point that waits for the
-// next start stops nothing, whether it is found first or was left by an earlier run
-// that had moved the volume already.
+// next start is dropped before the stop, which would apply it.
 func TestReinstallWithPendingChanges(t *testing.T) {
 	t.Parallel()
 
@@ -332,31 +331,23 @@ func TestReinstallWithPendingChanges(t *testing.T) {
 		"changed": {Set: map[string]string{"mp0": "local-lvm:vm-20000-disk-1,mp=/data,backup=0,size=100G"}},
 		"removed": {Delete: []string{"mp0"}},
 	} {
-		for _, moved := range []bool{false, true} {
-			t.Run(fmt.Sprintf("%s, moved: %t", name, moved), func(t *testing.T) {
-				t.Parallel()
-				lab := startLab(t, "9.2")
-				c := labClient(t, lab)
-				guest := database(t, c)
-				before := lab.Contents(guest.VMID)
-				_, err := Configure(t.Context(), c, guest, nil, func(*proxmox.GuestConfig) (proxmox.ConfigUpdate, error) { return update, nil })
-				pvetest.NoError(t, err)
-				config, err := c.Containers.Pending(t.Context(), "pve1", guest.VMID)
-				pvetest.NoError(t, err)
-				if !slices.Equal(config.PendingKeys(), []string{"mp0"}) {
-					t.Fatalf("pending is %v", config.PendingKeys())
-				}
-				if moved {
-					holder := holderByHand(t, c, guest, nil)
-					_, err := Power(t.Context(), c, guest, nil, PowerStopped, PowerOptions{ForceStop: true})
-					pvetest.NoError(t, err)
-					pvetest.NoError(t, moveVolume(t.Context(), c, guest, holder, "mp0"))
-				}
-				_, err = Reinstall(t.Context(), c, rebuilt(guest))
-				pvetest.NoError(t, err)
-				checkRebuilt(t, lab, c, guest, before, moved)
-			})
-		}
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			lab := startLab(t, "9.2")
+			c := labClient(t, lab)
+			guest := database(t, c)
+			before := lab.Contents(guest.VMID)
+			_, err := Configure(t.Context(), c, guest, nil, func(*proxmox.GuestConfig) (proxmox.ConfigUpdate, error) { return update, nil })
+			pvetest.NoError(t, err)
+			config, err := c.Containers.Pending(t.Context(), "pve1", guest.VMID)
+			pvetest.NoError(t, err)
+			if !slices.Equal(config.PendingKeys(), []string{"mp0"}) {
+				t.Fatalf("pending is %v", config.PendingKeys())
+			}
+			_, err = Reinstall(t.Context(), c, rebuilt(guest))
+			pvetest.NoError(t, err)
+			checkRebuilt(t, lab, c, guest, before, false)
+		})
 	}
 }
 

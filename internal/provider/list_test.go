@@ -362,7 +362,7 @@ func TestIdentities(t *testing.T) {
 	server := protocol.New(t, New("test")())
 	want := map[string][]string{
 		"proxmox_vm": {"uid", "vmid"}, "proxmox_container": {"uid", "vmid"}, "proxmox_seed_iso": {"node", "volume_id"}, "proxmox_firewall": {"id", "uid"},
-		"proxmox_image": {"node", "volume_id"},
+		"proxmox_image": {"node", "volume_id"}, "proxmox_volume": {"volume_id"},
 	}
 	for _, kind := range cluster.Kinds() {
 		want["proxmox_"+kind.Name] = slices.Sorted(slices.Values(kind.IDNames()))

@@ -78,6 +78,8 @@ func locate(ctx context.Context, client *proxmox.Client, m *model, holder proxmo
 	switch {
 	case s.Standing() == proxmox.Stranger && (!found || !adopted && !unproven):
 		return v, fmt.Errorf("%w: %w", errGone, client.Gate.Refusal(holder, s))
+	case found && unproven && holder.UID != "":
+		return v, fmt.Errorf("%s has %s but no marker. If it is the volume's holder, add this line to its notes: %s", holder, v.ID(), codec.Marker{UID: holder.UID, VMID: holder.VMID})
 	case found:
 		return v, nil
 	case len(lifecycle.UnusedSlotsOf(m.VolumeID.ValueString())(config)) > 0:

@@ -1,0 +1,21 @@
+resource "proxmox_volume" "data" {
+  name     = "db-data"
+  storage  = "local-lvm"
+  node     = "pve1"
+  size_gib = 100
+
+  lifecycle {
+    prevent_destroy = true
+  }
+}
+
+# Another template replaces the VM. The new one has the same data at its first boot.
+resource "proxmox_vm" "db" {
+  name     = "db-1"
+  template = 9000
+  node     = proxmox_volume.data.node
+
+  disks = {
+    scsi1 = { volume = proxmox_volume.data.volume_id, serial = "db-data", discard = true }
+  }
+}
