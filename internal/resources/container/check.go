@@ -18,6 +18,7 @@ import (
 func (d *containerDraft) checkSettings() {
 	d.CheckTexts()
 	d.checkCloned()
+	d.checkAsTemplate()
 	if template := d.Plan.Values["template"]; d.Rebuilds && !template.IsUnknown() && settings.TextOf(template) == "" {
 		d.Diags.AddAttributeError(settings.At("template"), "There is no template to reinstall the container from", "Nobody knows what it was made from, or it is a clone: give template.")
 	}
@@ -84,7 +85,7 @@ func (d *containerDraft) checkBackups() {
 // checkAddressed warns of a wait for an address that nobody gives a new container: PVE sets
 // up no interface then that has none, unless it leaves the container's own files alone.
 func (d *containerDraft) checkAddressed() {
-	if !d.Creates() || !guests.Waits(d.Plan) || d.Plan.Text("power") == guests.PowerStopped || d.Config.Values["network"].IsUnknown() {
+	if !d.Creates() || !guests.Waits(d.Plan) || d.Plan.Text("power") == guests.PowerStopped || d.Config.Values["network"].IsUnknown() || d.Plan.Text("os_type") == unmanagedOS {
 		return
 	}
 	for _, device := range d.Elements("network") {
@@ -92,7 +93,7 @@ func (d *containerDraft) checkAddressed() {
 			return
 		}
 	}
-	if isClone(d.Config) && (d.source == nil || d.source.Get("ostype") == "unmanaged" || len(addressing(d.source)) > 0) {
+	if isClone(d.Config) && (d.source == nil || d.source.Get("ostype") == unmanagedOS || len(addressing(d.source)) > 0) {
 		return
 	}
 	d.Diags.AddAttributeWarning(settings.At("wait_for"), "Nothing gives the container an address to wait for",

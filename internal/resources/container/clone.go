@@ -32,7 +32,8 @@ func (a *containerApply) clone(ctx context.Context) error {
 		description = codec.SplitDescription(source.Description())
 	}
 	return a.Take(lifecycle.CreateClone(ctx, a.Client, lifecycle.CloneSpec{
-		Kind: proxmox.KindContainer, TemplateNode: source.Node, Template: source.VMID, Storage: storageOfClone(a.Config, a.Defaults), Pool: a.Pool(),
+		Kind: proxmox.KindContainer, TemplateNode: source.Node, Template: source.VMID, Linked: isLinked(a.Plan),
+		Storage: storageOfClone(a.Config, a.Defaults), Pool: a.Pool(),
 		Name: a.Plan.Text("hostname"), Description: description, UID: codec.NewUID(), VMID: a.Plan.Integer("vmid"), Progress: a.Progress(ctx),
 	}))
 }
@@ -40,6 +41,9 @@ func (a *containerApply) clone(ctx context.Context) error {
 // storageOfClone is the storage that a clone's volumes are copied to, "" for those of its
 // source's.
 func storageOfClone(config settings.Document, defaults framework.Defaults) string {
+	if isLinked(config) {
+		return ""
+	}
 	return cmp.Or(settings.TextOf(settings.Fields(config.Values["root_volume"])["storage"]), defaults.Storage)
 }
 

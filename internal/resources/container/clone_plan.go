@@ -19,7 +19,7 @@ func (d *containerDraft) planClone() {
 	switch {
 	case d.Creates(), settings.IsNull(config) && !settings.IsNull(d.Config.Values["template"]):
 		d.Plan.Values[name] = config
-	case settings.IsNull(config), d.Undecided(config):
+	case settings.IsNull(config), d.Undecided(config) && !(isClone(d.State) && !guests.IsRestored(d.State) && d.expectsTemplate(0)):
 	default:
 		d.Plan.Values[name] = config
 		// What is configured beside a backup was never used.
@@ -37,6 +37,9 @@ func (d *containerDraft) knowsSource() bool {
 
 // checkCloned refuses beside clone_from what only a container has that is unpacked.
 func (d *containerDraft) checkCloned() {
+	if settings.IsTrue(d.Config.Values["linked_clone"]) && d.Creates() && !isClone(d.Config) {
+		d.Diags.AddAttributeError(settings.At("linked_clone"), "A linked clone needs clone_from", "Set clone_from to a container template's vmid, or remove linked_clone.")
+	}
 	if !inherits(d.Config) {
 		return
 	}
@@ -64,6 +67,9 @@ func (d *containerDraft) findSource(ctx context.Context) {
 		d.Diags.AddAttributeError(here, fmt.Sprintf("Container %d lies inside the vmid_range", vmid),
 			fmt.Sprintf("The range %s is for guests that are made and destroyed here, so that what others are cloned from is not safe in it. Move one or the other.", bounds))
 		return
+	}
+	if d.expectsTemplate(vmid) {
+		return // It is checked when the template is there.
 	}
 	source, err := readSource(ctx, d.Client, vmid)
 	if err != nil {
@@ -159,6 +165,9 @@ func (d *containerDraft) checkClone(ctx context.Context, c *guests.Checker) {
 	if refusal != "" {
 		d.Diags.AddAttributeError(settings.At("clone_from"), fmt.Sprintf("Container %d cannot be cloned to %s", d.source.VMID, c.Node), "PVE would refuse it: "+refusal+".")
 		return
+	}
+	if isLinked(d.Config) {
+		d.checkLinked(ctx, c)
 	}
 	if c.Node == d.source.Node {
 		return

@@ -69,7 +69,7 @@ func (a *containerApply) firstSettings(had map[string]string) (map[string]string
 		had = maps.Clone(had)
 		maps.DeleteFunc(had, func(key, _ string) bool {
 			_, stays := mounts[key]
-			return otherVolumes.Has(key) && !stays
+			return otherVolumes.Has(key) && !stays || key == "ostype" || key == "arch" // Those are the new template's.
 		})
 		planned = settings.Planner{Applied: a.Applied, Whole: true}.Object(table, path.Empty(), config, kind.Everything(had))
 		w.Applied = settings.Applied{}

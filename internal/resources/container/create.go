@@ -18,7 +18,7 @@ type containerApply struct{ *guests.Apply }
 // Create unpacks the container from its template, clones it or restores it, configures and starts it,
 // and waits for what wait_for names. What was made is in the state even where that fails.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	begun := r.BeginCreate(ctx, req, resp)
+	begun := r.of(req.Plan.Raw).BeginCreate(ctx, req, resp)
 	if begun == nil {
 		return
 	}
@@ -85,6 +85,9 @@ func (a *containerApply) containerSpec(ctx context.Context, had map[string]strin
 func (a *containerApply) finish(ctx context.Context) error {
 	if err := a.configure(ctx); err != nil {
 		return err
+	}
+	if isTemplate(a.Plan) {
+		return a.convert(ctx)
 	}
 	if err := a.Start(ctx); err != nil {
 		return err

@@ -14,13 +14,17 @@ import (
 // Delete destroys the container, and then what holds volumes of one whose reinstallation
 // was not finished. It succeeds where the container is already gone.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	ctx, d, cancel := r.BeginDelete(ctx, req, resp)
+	ctx, d, cancel := r.of(req.State.Raw).BeginDelete(ctx, req, resp)
 	defer cancel()
 	if d == nil {
 		return
 	}
+	guest := kind.GuestOf(ctx, d.State, req.Private, d.Diags)
+	if isTemplate(d.State) && !prepareTemplateDeletion(ctx, d, guest) {
+		return
+	}
 	if d.Destroy(ctx) && !d.State.Provisioned() {
-		err := destroyHolders(ctx, d.Client, kind.GuestOf(ctx, d.State, req.Private, d.Diags))
+		err := destroyHolders(ctx, d.Client, guest)
 		framework.AddError(d.Diags, "destroy what holds volumes of "+kind.Describe(d.State), err)
 	}
 }

@@ -18,8 +18,8 @@ var checked = tables.Table{
 		"bwlimit": "bounds a restore", "ignore-unpack-errors": "makes a container of half a template",
 		"delete": "is how a key is deleted", "revert": "is how a pending change is taken back", "digest": "goes with each write",
 		"start": "`power` says it", "storage": "`root_volume.storage` says it", "lock": "is PVE's own, root@pam only",
-		"arch": "PVE finds it in the template", "ostype": "PVE finds it in the template", "debug": "makes LXC write more into its log",
-		"template": "a template is no machine", "unused[n]": "is what PVE keeps of a detached volume: shown in `devices`",
+		"debug":    "makes LXC write more into its log",
+		"template": "`as_template` converts the container", "unused[n]": "is what PVE keeps of a detached volume: shown in `devices`",
 
 		"net[n].type": "there is one only", "rootfs.ro": "a system writes to its root volume",
 	},

@@ -2,12 +2,35 @@ package container
 
 import (
 	"context"
+	"path"
+	"strconv"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/framework/settings"
 )
 
-// ImportState finds the container that is to be imported. The read that follows fills
-// its state.
+// ImportState finds the container that is to be imported, or the template of an id in the
+// provider's template_range. The read that follows fills its state.
 func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
-	r.Import(ctx, req, resp)
+	id, adopts := strings.CutPrefix(req.ID, "adopt:")
+	vmid, _ := strconv.Atoi(path.Base(id))
+	if req.ID == "" && req.Identity != nil {
+		resp.Diagnostics.Append(req.Identity.GetAttribute(ctx, settings.At("vmid"), &vmid)...)
+	}
+	templates := r.ofTemplates()
+	switch {
+	case !templates.Ready() || !templates.Data.OfTemplates || !templates.Data.VMIDRange.Contains(vmid):
+		r.Import(ctx, req, resp)
+	case adopts:
+		resp.Diagnostics.AddError("A template is not adopted", "An unmanaged template can be cloned as it is: set clone_from to its vmid.")
+	default:
+		if templates.Import(ctx, req, resp); !resp.Diagnostics.HasError() {
+			state := settings.Load(ctx, resp.State, &resp.Diagnostics)
+			state.Values[asTemplate] = types.BoolValue(true)
+			state.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
+		}
+	}
 }

@@ -29,14 +29,19 @@ type containerDraft struct {
 // ModifyPlan decides what the plan holds, and checks everything that can be
 // known before anything is changed. A plan that changes nothing makes no call.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	r = r.of(req.State.Raw, req.Config.Raw)
 	ctx, begun, cancel := r.BeginPlan(ctx, req, resp)
 	defer cancel()
 	if begun == nil {
+		if req.Plan.Raw.IsNull() && r.Ready() && r.Data.OfTemplates {
+			r.CheckLinkedClones(ctx, settings.Load(ctx, req.State, &resp.Diagnostics).Integer("vmid"), &resp.Diagnostics)
+		}
 		return
 	}
 	d := &containerDraft{Draft: begun}
 	d.fill(ctx)
 	r.PlanReplacement(ctx, begun, req, resp)
+	r.planSuccession(ctx, d)
 	if d.NeedsCheck() {
 		d.findSource(ctx)
 		d.checkSettings()
@@ -56,8 +61,10 @@ func (d *containerDraft) fill(ctx context.Context) {
 	for name := range neverAttributes() {
 		d.Plan.Values[name] = d.Config.Values[name]
 	}
+	d.planAsTemplate()
 	d.planPrivilege()
 	d.planClone()
+	d.planLinked()
 	d.PlanRestore(d.knowsSource())
 	if d.OnlyImported() {
 		return
@@ -71,6 +78,7 @@ func (d *containerDraft) fill(ctx context.Context) {
 		}
 		return
 	}
+	d.planTemplateVolumes()
 	d.PlanReported(ctx)
 	d.planVolumes()
 	d.planStop()
@@ -82,12 +90,12 @@ func (d *containerDraft) fill(ctx context.Context) {
 func (d *containerDraft) check(ctx context.Context, c *guests.Checker) {
 	stands := d.checkStanding(ctx, c)
 	c.CheckValues(ctx)
-	if stands {
-		if c.CheckPlaced(ctx, d.uses(ctx, c)) {
-			d.checkUnlimited(ctx, c)
-		}
-		d.checkReplicatedBinds(ctx, c)
+	if !stands || !c.CheckPlaced(ctx, d.uses(ctx, c)) {
+		return
 	}
+	d.checkUnlimited(ctx, c)
+	d.checkReplicatedBinds(ctx, c)
+	d.checkTemplateStorages(ctx, c)
 }
 
 // checkStanding checks what the container is made from, or what becomes of the one that

@@ -16,7 +16,7 @@ import (
 // Read refreshes the state. A container that is gone leaves it, unless another one holds
 // volumes of it; one that cannot be read right now stays in it as it was.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	ctx, f, cancel := r.BeginRead(ctx, req, resp)
+	ctx, f, cancel := r.of(req.State.Raw).BeginRead(ctx, req, resp)
 	defer cancel()
 	if f == nil {
 		return

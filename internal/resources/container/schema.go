@@ -49,10 +49,20 @@ func placeAttributes() map[string]schema.Attribute {
 		},
 		"clone_from": schema.Int64Attribute{
 			Optional: true, Computed: true, Validators: []validator.Int64{int64validator.AtLeast(1)},
-			MarkdownDescription: "In place of `template`, the vmid of a container that is copied in full: a template of Proxmox VE's, or one that is stopped, outside the provider's `vmid_range`. " +
+			MarkdownDescription: "In place of `template`, the vmid of a container to clone: a template (see `as_template`), or a stopped container, outside the provider's `vmid_range`. " +
 				"What is not configured is inherited from it: settings, interfaces, mount points with their data, users and keys inside. " +
 				"The volumes are copied to `root_volume.storage`, the provider's default, or where those of the source are; those of `mount_points` move on to theirs. " +
 				"To another node than the source's the clone is migrated before its first start. A change makes another guest; not needed once the guest exists, and null after an import.",
+		},
+		"linked_clone": schema.BoolAttribute{
+			Optional: true,
+			MarkdownDescription: "Whether the clone shares the volumes of `clone_from` instead of copying them. That must be a template on LVM-thin, ZFS or Ceph; " +
+				"the clone stays on its storage, and on its node unless the storage is shared. Defaults to `false`. Changing this **destroys and recreates** the container.",
+		},
+		asTemplate: schema.BoolAttribute{
+			Optional: true,
+			MarkdownDescription: "Whether the container is converted to a template for `clone_from` instead of being started. It takes an id in the provider's `template_range`. " +
+				"Defaults to `false`. Changing this, or a template's node or volumes, **destroys and recreates** it.",
 		},
 		"restore_from": guests.RestoreFrom(kind.Kind, "`template` and `clone_from`"),
 		"unprivileged": schema.BoolAttribute{

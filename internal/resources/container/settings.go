@@ -19,6 +19,9 @@ import (
 // variable is what PVE accepts in a container's environment.
 var variable = regexp.MustCompile(`^\w+=[^\x00-\x08\x0a-\x1f\x7f]*$`)
 
+// unmanagedOS is the type of a container whose files Proxmox VE leaves alone.
+const unmanagedOS = "unmanaged"
+
 // table are all settings of a container.
 var table = &settings.Group{
 	Settings: []settings.Setting{
@@ -32,6 +35,18 @@ var table = &settings.Group{
 		{
 			Name: "timezone", Key: "timezone", Place: settings.Whole{}, Form: settings.Text{},
 			Doc: "The time zone, such as `Europe/Paris`, or `host` for the node's. The template's own unless set.",
+		},
+		{
+			Name: "os_type", Key: "ostype", Place: settings.Whole{}, Kept: true,
+			Form: settings.Choice("alpine", "archlinux", "centos", "debian", "devuan", "fedora", "gentoo", "nixos", "opensuse", "ubuntu", unmanagedOS),
+			Doc: "The distribution whose files Proxmox VE sets up inside (host name, network, DNS): `alpine`, `archlinux`, `centos`, `debian`, `devuan`, `fedora`, `gentoo`, `nixos`, " +
+				"`opensuse` or `ubuntu`; `unmanaged` leaves them alone. Defaults to what is detected in the template, and stays when it is removed.",
+		},
+		{
+			Name: "architecture", Key: "arch", Place: settings.Whole{}, Kept: true,
+			Form: settings.Choice("amd64", "arm64", "armhf", "i386", "riscv32", "riscv64"),
+			Doc: "The architecture of the system inside: `amd64`, `arm64`, `armhf`, `i386`, `riscv32` or `riscv64`. " +
+				"Defaults to what is detected in the template, or to `amd64` with `os_type = \"unmanaged\"`, and stays when it is removed.",
 		},
 		guests.HookScript("A script of the content `snippets` that the node runs when the container starts and stops. PVE takes it from root@pam alone, signed in with its password."),
 		{

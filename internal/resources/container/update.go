@@ -12,7 +12,7 @@ import (
 // Update changes the container in place, reinstalls it, or finishes what an earlier run
 // did not finish.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	begun := r.BeginUpdate(ctx, req, resp)
+	begun := r.of(req.State.Raw).BeginUpdate(ctx, req, resp)
 	if begun == nil {
 		return
 	}

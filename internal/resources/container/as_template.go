@@ -1,0 +1,222 @@
+package container
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+	"github.com/hashicorp/terraform-plugin-go/tftypes"
+
+	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/guests"
+	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// asTemplate is the attribute that makes a container a template of others.
+const asTemplate = "as_template"
+
+func isTemplate(d settings.Document) bool { return settings.IsTrue(d.Values[asTemplate]) }
+
+// of is the resource for the container in the first of some values that is not null: a template is
+// managed in the provider's template_range.
+func (r *Resource) of(values ...tftypes.Value) *Resource {
+	for _, value := range values {
+		var attributes map[string]tftypes.Value
+		if value.IsNull() || value.As(&attributes) != nil {
+			continue
+		}
+		if attributes[asTemplate].Equal(tftypes.NewValue(tftypes.Bool, true)) {
+			return r.ofTemplates()
+		}
+		break
+	}
+	return r
+}
+
+func (r *Resource) ofTemplates() *Resource {
+	other := *r
+	if r.Data != nil && r.Data.Templates != nil {
+		other.Data = r.Data.Templates
+	}
+	return &other
+}
+
+// expectedTemplate is what the client's view calls a container template that this run creates, by its
+// id; "" where that is not known yet.
+const expectedTemplate = "new container template"
+
+// planAsTemplate plans whether the container is a template.
+func (d *containerDraft) planAsTemplate() {
+	config := d.Config.Values[asTemplate]
+	d.Plan.Values[asTemplate] = config
+	switch {
+	case config.IsUnknown():
+		d.Diags.AddAttributeError(settings.At(asTemplate), "as_template must be known in the plan", "It decides which range of ids the container is in. Set it to true or false.")
+	case d.State.Exists() && isTemplate(d.Config) != isTemplate(d.State):
+		d.Replaces.Append(settings.At(asTemplate))
+	}
+}
+
+// planTemplateVolumes replaces a template whose volumes would change: its linked clones share them.
+func (d *containerDraft) planTemplateVolumes() {
+	if !isTemplate(d.State) || d.Unfinished() {
+		return
+	}
+	if d.Moves() {
+		d.Replaces.Append(settings.At("node"))
+	}
+	if len(guests.Removed(mountGroup.Name, d.Applied, d.Config)) > 0 {
+		d.Replaces.Append(settings.At(mountGroup.Name))
+	}
+	for slot, size := range ofVolumes(d.Config, "size_gib") {
+		real := codec.ParseMount(d.Device(slot))
+		resizes := settings.IsKnown(size) && real.Size != nil && !real.Size.Satisfies(settings.BytesOf(size))
+		if resizes || d.leaves(slot) || d.Device(slot) == "" {
+			d.Replaces.Append(volumeAt(slot))
+		}
+	}
+}
+
+// planSuccession announces a new template to the clones that refer to it, and checks that the one
+// which it replaces can be destroyed.
+func (r *Resource) planSuccession(ctx context.Context, d *containerDraft) {
+	switch {
+	case d.Client == nil:
+	case isTemplate(d.State) && len(d.Replaces) > 0:
+		r.CheckLinkedClones(ctx, d.State.Integer("vmid"), d.Diags)
+	case isTemplate(d.Config) && d.Creates():
+		d.Client.View.Expect(expectedTemplate, idText(d.Config.Integer("vmid")))
+		// With -replace only this second plan knows of it, and the CLI drops its warnings.
+		var diags diag.Diagnostics
+		r.CheckLinkedClones(ctx, d.Predecessor, &diags)
+		d.Diags.Append(diags.Errors()...)
+		r.Data.Replacements.Defer(diags.Warnings())
+	}
+}
+
+// expectsTemplate reports whether this run creates a template of an id; 0 asks for one whose id is
+// not known yet, and so differs from that of every earlier one.
+func (d *containerDraft) expectsTemplate(vmid int) bool {
+	return d.Client != nil && d.Client.View.Expects(expectedTemplate, idText(vmid), "")
+}
+
+func idText(vmid int) string { return strings.TrimPrefix(strconv.Itoa(vmid), "0") }
+
+// checkAsTemplate refuses what a template cannot have.
+func (d *containerDraft) checkAsTemplate() {
+	if !isTemplate(d.Config) {
+		return
+	}
+	refuse := func(name, reason string) {
+		d.Diags.AddAttributeError(settings.At(name), fmt.Sprintf("A container template cannot have %s", name), reason+" Remove it, or set it on the clones.")
+	}
+	for _, name := range []string{"ha", "replication", "wait_for", "reinstall", "linked_clone"} {
+		if value := d.Config.Values[name]; !settings.IsNull(value) && !value.Equal(types.BoolValue(false)) {
+			refuse(name, "A template never runs, and has volumes of its own that do not change.")
+		}
+	}
+	if d.Config.Text("power") == guests.PowerRunning {
+		refuse("power", "A template never runs.")
+	}
+	for slot, mount := range d.Elements(mountGroup.Name) {
+		if volid := settings.TextOf(mount["volume"]); !settings.IsNull(mount["volume"]) && (d.Creates() || volid != codec.VolumeIn(d.Device(slot))) {
+			d.Diags.AddAttributeError(volumeAt(slot).AtName("volume"), "A container template cannot mount an existing volume or a path of the node",
+				"Proxmox VE converts all its volumes, and clones no bind mount. Mount it in the clones.")
+		}
+	}
+}
+
+// withoutBase are the types of storages whose volumes cannot become a template's.
+var withoutBase = []string{"lvm", "iscsi", "iscsidirect"}
+
+// checkTemplateStorages refuses storages on which Proxmox VE creates no template.
+func (d *containerDraft) checkTemplateStorages(ctx context.Context, c *guests.Checker) {
+	if !isTemplate(d.Config) || !d.Creates() {
+		return
+	}
+	wanted := d.storages()
+	storages, _ := c.Client.View.Storages(ctx, c.Node) // The check of the storages reports an error.
+	for _, storage := range storages {
+		if at, used := wanted[storage.Storage]; used && slices.Contains(withoutBase, storage.Type) {
+			d.Diags.AddAttributeError(at, fmt.Sprintf("Storage %s cannot hold a container template", storage.Storage),
+				fmt.Sprintf("It is of type %s. Choose LVM-thin, ZFS, Ceph or a directory.", storage.Type))
+		}
+	}
+}
+
+// convert turns a new, configured container into a template.
+func (a *containerApply) convert(ctx context.Context) error {
+	if err := a.Power(ctx, lifecycle.PowerStopped); err != nil {
+		return err
+	}
+	if err := lifecycle.MakeContainerTemplate(ctx, a.Client, a.Guest, a.Progress(ctx)); err != nil {
+		return fmt.Errorf("convert it to a template: %w", err)
+	}
+	return a.Complete(ctx)
+}
+
+// prepareTemplateDeletion refuses to destroy a template that somebody has turned into a machine,
+// and keeps a successor from getting its id: its clones follow only another one.
+func prepareTemplateDeletion(ctx context.Context, d *guests.Deletion, guest proxmox.Guest) bool {
+	look, err := d.Client.Inspect(ctx, guest)
+	framework.AddError(d.Diags, "read "+kind.Describe(d.State), err)
+	if look.Standing == proxmox.Ours && !look.Config.Template() {
+		d.Diags.AddError("Cannot destroy "+kind.Describe(d.State)+": it is no template any more",
+			"Somebody has turned it into a container, which is left alone. Remove it from the state with `terraform state rm`.")
+	}
+	d.Client.IDs.Retire(guest.VMID)
+	return !d.Diags.HasError()
+}
+
+// planLinked plans whether a clone is linked, which matters only when it is created.
+func (d *containerDraft) planLinked() {
+	const name = "linked_clone"
+	config := d.Config.Values[name]
+	d.Plan.Values[name] = config
+	if isClone(d.State) && !guests.IsRestored(d.State) && isClone(d.Config) && !config.IsUnknown() && isLinked(d.Config) != isLinked(d.State) {
+		d.Replaces.Append(settings.At(name))
+	}
+}
+
+func isLinked(d settings.Document) bool {
+	return settings.IsTrue(d.Values["linked_clone"]) && !guests.IsRestored(d)
+}
+
+// linkable are the types of storages on which a container's volume can be a linked clone.
+var linkable = []string{"lvmthin", proxmox.ZFS, "rbd", "btrfs"}
+
+// checkLinked refuses a linked clone that Proxmox VE cannot create where it is to be.
+func (d *containerDraft) checkLinked(ctx context.Context, c *guests.Checker) {
+	refuse := func(reason string) {
+		d.Diags.AddAttributeError(settings.At("linked_clone"), fmt.Sprintf("Cannot create a linked clone of container %d", d.source.VMID), reason+", or remove linked_clone for a full copy.")
+	}
+	if !d.source.Template() {
+		refuse("It is no template. Convert it to one")
+		return
+	}
+	storages, err := c.Client.View.Storages(ctx, d.source.Node)
+	if err != nil {
+		framework.AddError(d.Diags, "list the storages of node "+d.source.Node, err)
+		return
+	}
+	configured := ofVolumes(d.Config, "storage")
+	for slot, mount := range d.source.Mounts() {
+		i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == mount.Storage() })
+		switch {
+		case i < 0: // The check of the clone reports it.
+		case !slices.Contains(linkable, storages[i].Type):
+			refuse(fmt.Sprintf("Its %s is on %s, of type %s. Put the template on LVM-thin, ZFS or Ceph", slot, mount.Storage(), storages[i].Type))
+		case isElsewhere(mount, configured[slot]):
+			refuse(fmt.Sprintf("The clone's %s stays on the template's storage, %s. Remove its storage", slot, mount.Storage()))
+		case !bool(storages[i].Shared) && c.Node != d.source.Node:
+			refuse(fmt.Sprintf("Its storage %s is local. Set node = %q", mount.Storage(), d.source.Node))
+		}
+	}
+}
