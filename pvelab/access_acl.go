@@ -266,8 +266,8 @@ func (c *call) aclEntries(path string) ([]aclEntry, error) {
 			}
 		}
 		for _, id := range p.list("tokens") {
-			owner, name, _ := strings.Cut(id, "!")
-			if _, _, err := c.lab.tokenOf(owner, name); err != nil {
+			last := strings.LastIndex(id, "!") // The id of a user may hold one, too.
+			if _, _, err := c.lab.tokenOf(id[:last], id[last+1:]); err != nil {
 				return nil, err
 			}
 			out = append(out, aclEntry{path: path, kind: "token", id: id, role: roleID, propagate: propagate})

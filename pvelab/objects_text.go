@@ -103,7 +103,9 @@ const (
 )
 
 // isRaw reports whether a property is written without an encoding.
-func (s textStyle) isRaw(name string) bool { return s == rawTexts || s == encodedComments && name != "comment" }
+func (s textStyle) isRaw(name string) bool {
+	return s == rawTexts || s == encodedComments && name != "comment"
+}
 
 // encoded is a property's text in a file that Perl writes as UTF-8.
 func (s textStyle) encoded(name, text string) string {

@@ -65,7 +65,9 @@ func (Pairs) Print(value attr.Value) string {
 }
 
 // Same reports whether two values mean one thing.
-func (f Pairs) Same(a, b attr.Value) bool { return !hasUnknown(a) && !hasUnknown(b) && f.Print(a) == f.Print(b) }
+func (f Pairs) Same(a, b attr.Value) bool {
+	return !hasUnknown(a) && !hasUnknown(b) && f.Print(a) == f.Print(b)
+}
 
 func hasUnknown(pairs attr.Value) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(Entries(pairs))), attr.Value.IsUnknown)

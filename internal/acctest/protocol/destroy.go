@@ -1,0 +1,16 @@
+package protocol
+
+import (
+	"testing"
+
+	"github.com/hashicorp/terraform-plugin-go/tftypes"
+)
+
+// DestroyUnplanned deletes the resource without asking for a plan of that, as the CLI does in
+// a replacement.
+func (r *Resource) DestroyUnplanned(t testing.TB) Diagnostics {
+	t.Helper()
+
+	none := tftypes.NewValue(r.schema.ValueType(), nil)
+	return (&Plan{resource: r, config: none, planned: none, private: r.private}).Apply(t)
+}
