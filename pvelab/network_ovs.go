@@ -21,7 +21,8 @@ func (i interfaces) joinSwitch(name string, p params) error {
 		return nil
 	}
 	to := p.str("ovs_bridge")
-	bridge, text := i.byName[to], ""
+	bridge := i.byName[to]
+	var text string
 	switch {
 	case to == "":
 		text = "parameter is required"

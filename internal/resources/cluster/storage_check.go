@@ -70,7 +70,7 @@ func validateStorage(config settings.Document, diags *diag.Diagnostics) {
 	}
 	kind := storageTypes[name]
 	given := map[string]bool{
-		"shared":                settings.IsKnown(config.Values["shared"]) && !(kind.shared && settings.IsTrue(config.Values["shared"])),
+		"shared":                settings.IsKnown(config.Values["shared"]) && (!kind.shared || settings.IsFalse(config.Values["shared"])),
 		"preallocation":         settings.IsKnown(config.Values["preallocation"]),
 		"max_protected_backups": settings.IsKnown(config.Values["max_protected_backups"]),
 	}
