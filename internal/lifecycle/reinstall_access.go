@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -15,6 +16,18 @@ import (
 // both to the holder before it stops the container, and back before the first start.
 // They are the holder's own firewall and ACL rather than lines in its notes: those are
 // limited in size, and whoever may edit notes could have the provider grant any role.
+
+// restoredACL is what the client's view calls a container of [NoteACLRestored].
+const restoredACL = "restored ACL"
+
+// NoteACLRestored notes that this run finishes an interrupted reinstall. A refresh in between may
+// have dropped the container's ACL entries from the state, and they exist again afterwards.
+func NoteACLRestored(c *proxmox.Client, vmid int) { c.View.Expect(restoredACL, strconv.Itoa(vmid)) }
+
+// IsACLRestored reports whether [NoteACLRestored] was called for one of the guests.
+func IsACLRestored(c *proxmox.Client, vmids ...int) bool {
+	return slices.ContainsFunc(vmids, func(vmid int) bool { return c.View.Expects(restoredACL, strconv.Itoa(vmid), "") })
+}
 
 // guestAccess is who and what may reach a guest: its firewall and its ACL entries.
 type guestAccess struct {

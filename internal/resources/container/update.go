@@ -36,6 +36,9 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 // resume finishes a container that an earlier run did not finish: its creation, or
 // its reinstallation.
 func (a *containerApply) resume(ctx context.Context) error {
+	if !settings.IsNull(a.Plan.Values["reinstall"]) {
+		lifecycle.NoteACLRestored(a.Client, a.Guest.VMID)
+	}
 	holders, err := lifecycle.Holders(ctx, a.Client, a.Guest)
 	if err != nil {
 		return err
