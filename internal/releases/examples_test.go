@@ -38,20 +38,21 @@ func TestAccReleasedExamples(t *testing.T) {
 				}
 
 				_, workspace := e.open(t)
-				problems := upgradeProblems(t, workspace, release)
+				problem := planUpgraded(t, workspace, release)
 				switch exception := exceptions[release+" "+e.Name]; {
-				case exception != "" && !strings.Contains(acctest.Unwrap(problems), exception):
-					t.Errorf("the example is an exception that should say %q, but it says:\n%s", exception, problems)
-				case exception == "" && problems != "":
-					t.Error(problems)
+				case exception != "" && !strings.Contains(acctest.Unwrap(problem), exception):
+					t.Errorf("the example is an exception that should say %q, but it says:\n%s", exception, problem)
+				case exception == "" && problem != "":
+					t.Error(problem)
 				}
 			})
 		}
 	})
 }
 
-// upgradeProblems plans, and returns what a user who upgrades would object to.
-func upgradeProblems(t *testing.T, workspace *cli.Workspace, release string) string {
+// planUpgraded plans with the provider of this tree, and returns the output if the plan
+// fails or is not empty.
+func planUpgraded(t *testing.T, workspace *cli.Workspace, release string) string {
 	t.Helper()
 
 	state := readFile(t, filepath.Join(workspace.Dir(), "terraform.tfstate"))
@@ -65,6 +66,16 @@ func upgradeProblems(t *testing.T, workspace *cli.Workspace, release string) str
 	if err != nil {
 		return err.Error()
 	}
+	checkValuesKept(t, workspace, state)
+	if changes {
+		return "the plan is not empty:\n" + output
+	}
+	return ""
+}
+
+// checkValuesKept fails the test for each value of a state that the last plan lost or changed.
+func checkValuesKept(t *testing.T, workspace *cli.Workspace, state []byte) {
+	t.Helper()
 
 	// A plan file holds the state as the provider has read it, and as it has refreshed it.
 	plan, err := zip.OpenReader(filepath.Join(workspace.Dir(), "tfplan"))
@@ -75,20 +86,15 @@ func upgradeProblems(t *testing.T, workspace *cli.Workspace, release string) str
 	refreshed, err := fs.ReadFile(plan, "tfstate")
 	acctest.Must(t, err)
 
-	var problems strings.Builder
 	recorded, afterRead, afterRefresh := valuesOf(t, state), valuesOf(t, read), valuesOf(t, refreshed)
 	for _, path := range slices.Sorted(maps.Keys(recorded)) {
 		switch {
 		case afterRead[path] != recorded[path]:
-			fmt.Fprintf(&problems, "reading the state changes %s from %s to %q\n", path, recorded[path], afterRead[path])
+			t.Errorf("reading the state changes %s from %s to %q", path, recorded[path], afterRead[path])
 		case afterRefresh[path] != recorded[path] && !volatile.MatchString(path):
-			fmt.Fprintf(&problems, "a refresh changes %s from %s to %q\n", path, recorded[path], afterRefresh[path])
+			t.Errorf("a refresh changes %s from %s to %q", path, recorded[path], afterRefresh[path])
 		}
 	}
-	if changes {
-		problems.WriteString("the plan is not empty:\n" + output)
-	}
-	return problems.String()
 }
 
 // valuesOf returns the values of a state's managed resources that are not null, by their paths.
@@ -130,5 +136,16 @@ func flatten(into map[string]string, path string, value json.RawMessage) {
 		}
 	default:
 		into[path] = string(value)
+	}
+}
+
+// TestAccWholeGuestOutputDoesNotWarn: a guest has deprecated attributes, but an output that
+// holds all of it does not ask for them.
+func TestAccWholeGuestOutputDoesNotWarn(t *testing.T) {
+	t.Parallel()
+
+	_, workspace := exampleOf(t, "0bfcfaf", "configurations/whole-guests.tf").open(t)
+	if output := acctest.MustRun(t, workspace, "plan", "-replace=proxmox_vm.a"); strings.Contains(strings.ToLower(output), "deprecated") {
+		t.Error(output)
 	}
 }

@@ -1,11 +1,11 @@
 package releases
 
 // exceptions are the examples that do not plan empty, by release and name, with words of what
-// they say instead. Only a corrected wrong result belongs here, and in the upgrading guide.
-var exceptions = map[string]string{}
-
-// pending is the release whose removed attributes have yet to return.
-const pending = "7bb6825"
+// they say instead. Each is explained in the upgrading guide.
+var exceptions = map[string]string{
+	// An output that holds a whole resource gains the attributes that the resource gains.
+	"0bfcfaf configurations/whole-guests.tf": "without changing any real infrastructure",
+}
 
 // harmless are the changes of the interface that no working configuration can notice.
 var harmless = []string{

@@ -46,9 +46,6 @@ func eachRelease(t *testing.T, test func(t *testing.T, release string)) {
 		release := filepath.Base(filepath.Dir(file))
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
-			if release == pending && os.Getenv("PENDING") == "" {
-				t.Skip("mac_addresses, ipv4_addresses, ipv6_addresses and cloud_init_effective are missing")
-			}
 			test(t, release)
 		})
 	}
