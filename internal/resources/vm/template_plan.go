@@ -3,10 +3,6 @@ package vm
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -14,11 +10,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/framework/guests"
 	"terraform-provider-proxmox/internal/framework/settings"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
 // ModifyPlan decides what the plan holds. Another image, or another disk, is another
@@ -28,7 +22,7 @@ func (r *Template) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	defer cancel()
 	if begun == nil {
 		if req.Plan.Raw.IsNull() {
-			r.checkLinkedClones(ctx, settings.Load(ctx, req.State, &resp.Diagnostics).Integer("vmid"), &resp.Diagnostics)
+			r.CheckLinkedClones(ctx, settings.Load(ctx, req.State, &resp.Diagnostics).Integer("vmid"), &resp.Diagnostics)
 		}
 		return
 	}
@@ -151,7 +145,7 @@ func (r *Template) planSuccession(ctx context.Context, d *vmDraft) {
 	switch vmid := d.Config.Values["vmid"]; {
 	case d.Client == nil:
 	case len(d.Replaces) > 0:
-		r.checkLinkedClones(ctx, d.State.Integer("vmid"), d.Diags)
+		r.CheckLinkedClones(ctx, d.State.Integer("vmid"), d.Diags)
 		if vmid.Equal(d.State.Values["vmid"]) {
 			d.Diags.AddAttributeWarning(path.Root("vmid"), fmt.Sprintf("Template %d is replaced under the same VMID, so its clones keep their disks", d.State.Integer("vmid")),
 				"VMs are replaced or reinstalled when their template changes to another VMID. Remove vmid or change it, or change reinstall.trigger of the VMs.")
@@ -162,77 +156,8 @@ func (r *Template) planSuccession(ctx context.Context, d *vmDraft) {
 		}
 		// With -replace only this second plan knows of it, and the CLI drops its warnings.
 		var diags diag.Diagnostics
-		r.checkLinkedClones(ctx, d.Predecessor, &diags)
+		r.CheckLinkedClones(ctx, d.Predecessor, &diags)
 		d.Diags.Append(diags.Errors()...)
 		r.Data.Replacements.Defer(diags.Warnings())
 	}
-}
-
-// checkLinkedClones names the linked clones that keep a template from being destroyed, once in a
-// run. Only one that this provider manages can be replaced first.
-func (r *Template) checkLinkedClones(ctx context.Context, vmid int, diags *diag.Diagnostics) {
-	if vmid == 0 || !r.Ready() || !r.Data.Claim("linked clones of "+strconv.Itoa(vmid)) {
-		return
-	}
-	clones, err := linkedClones(ctx, r.Data.Client, vmid)
-	framework.AddWarning(diags, fmt.Sprintf("look for linked clones of template %d", vmid), err)
-	var managed, unmanaged []string
-	for _, clone := range clones {
-		name := proxmox.NameGuest(proxmox.KindVM, clone.VMID, clone.Name, clone.Node)
-		switch {
-		case r.Data.IsDestroyed("guest", strconv.Itoa(clone.VMID)):
-		case isMarked(ctx, r.Data.Client, clone):
-			managed = append(managed, name)
-		default:
-			unmanaged = append(unmanaged, name)
-		}
-	}
-	if len(unmanaged) > 0 {
-		diags.AddError(fmt.Sprintf("Cannot destroy template %d: it has linked clones that this provider does not manage", vmid),
-			strings.Join(unmanaged, "\n")+"\n\nDestroy them, or make them full copies by moving their disks to another storage. "+
-				"To leave the template in place, remove it from the state instead.")
-	}
-	if len(managed) > 0 {
-		diags.AddWarning(fmt.Sprintf("Template %d has linked clones, and cannot be destroyed before them", vmid),
-			strings.Join(managed, "\n")+"\n\nThe apply fails unless it replaces or destroys all of them. "+
-				"For clones with reinstall, set lifecycle { create_before_destroy = true } on the template.")
-	}
-}
-
-// linkedClones finds the VMs whose disks depend on a template's, as far as the token sees them. On
-// LVM-thin none does.
-func linkedClones(ctx context.Context, client *proxmox.Client, vmid int) ([]proxmox.Resource, error) {
-	listed, exists, err := client.View.Guest(ctx, vmid)
-	if err != nil || !exists {
-		return nil, err
-	}
-	template, err := client.View.VMConfig(ctx, listed.Node, vmid)
-	if err != nil {
-		return nil, err
-	}
-	clones := map[int]proxmox.Resource{}
-	for _, base := range template.Volumes() {
-		volumes, err := client.View.Files(ctx, listed.Node, codec.Disk{Volume: base}.Storage(), kind.Content)
-		if err != nil {
-			return nil, err
-		}
-		for _, volume := range volumes {
-			if owner := int(volume.VMID); strings.HasPrefix(volume.VolID, base+"/") {
-				clone, _, _ := client.View.Guest(ctx, owner) // The list was just read.
-				clone.VMID = owner
-				clones[owner] = clone
-			}
-		}
-	}
-	return slices.SortedFunc(maps.Values(clones), func(a, b proxmox.Resource) int { return a.VMID - b.VMID }), nil
-}
-
-// isMarked reports whether a VM carries a marker of this provider.
-func isMarked(ctx context.Context, client *proxmox.Client, vm proxmox.Resource) bool {
-	config, err := client.View.VMConfig(ctx, vm.Node, vm.VMID)
-	if err != nil {
-		return false
-	}
-	_, marked := config.Marker()
-	return marked
 }
