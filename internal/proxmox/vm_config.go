@@ -230,9 +230,18 @@ func property(value, name string) string {
 	return text
 }
 
-// PendingKeys are the keys that wait for the next start, sorted.
+// PendingKeys are the keys that wait for the next start, sorted. A container's volume whose
+// size= alone is corrected is not among them: that only records what the volume has already.
 func (c *GuestConfig) PendingKeys() []string {
-	keys := slices.AppendSeq(slices.Clone(c.PendingDelete), maps.Keys(c.Pending))
+	sizeless := func(line string) []string {
+		return slices.DeleteFunc(strings.Split(line, ","), func(property string) bool { return strings.HasPrefix(property, "size=") })
+	}
+	keys := slices.Clone(c.PendingDelete)
+	for key, value := range c.Pending {
+		if !IsMount(key) || !slices.Equal(sizeless(value), sizeless(c.Current[key])) {
+			keys = append(keys, key)
+		}
+	}
 	slices.Sort(keys)
 	return slices.Compact(keys)
 }
