@@ -115,7 +115,21 @@ func align(current []Rule, owned []int, wanted []Rule, o Options) []int {
 		}
 		from = match{anchor.i + 1, anchor.j + 1}
 	}
+	if o.Live && len(wanted) > window {
+		unpairTop(current, wanted, partner, o)
+	}
 	return partner
+}
+
+// unpairTop puts the new rules at the beginning of a list before all old ones, instead of each
+// next to the one that it replaces: there a rule takes one call, not three.
+func unpairTop(current, wanted []Rule, partner []int, o Options) {
+	for j, i := range partner {
+		if i >= 0 && change(current[i], wanted[j], o) != hard {
+			return
+		}
+		partner[j] = -1
+	}
 }
 
 // align aligns the rules of a window.

@@ -31,9 +31,9 @@ func TestLongListsFewSteps(t *testing.T) {
 	for i := range long {
 		long[i] = traffic.Rule(fmt.Sprint("in ACCEPT tcp ", 1+i))
 	}
-	commented := slices.Clone(long)
-	for i := range commented {
-		commented[i].Comment = "new"
+	commented, others := slices.Clone(long), slices.Clone(long)
+	for i := range long {
+		commented[i].Comment, others[i].Protocol = "new", "udp"
 	}
 	for name, test := range map[string]struct {
 		after []plan.Rule
@@ -42,6 +42,7 @@ func TestLongListsFewSteps(t *testing.T) {
 		"one removed":   {slices.Delete(slices.Clone(long), 700, 701), 1},
 		"one inserted":  {slices.Insert(slices.Clone(long), 700, traffic.Rule("in DROP")), 3},
 		"one moved":     {slices.Concat(long[1:], long[:1]), 1},
+		"all replaced":  {others, 2 * len(long)},
 		"all commented": {commented, len(long)},
 	} {
 		list, steps := plan.NewList(long), plan.Rules(long, test.after, plan.Options{Live: true})
