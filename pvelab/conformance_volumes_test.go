@@ -2,6 +2,7 @@ package pvelab
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
 )
 
@@ -50,7 +51,7 @@ func hashOrder(first ...string) step {
 // earlierACL gives the lab, in place of its own, the ACL lines of a user that the recorded
 // node had before the topic began.
 func earlierACL(r *replay) {
-	i := slices.IndexFunc(r.topic.exchanges, func(e *exchange) bool { return e.Method == "GET" && e.apiPath() == "/access/acl" })
+	i := slices.IndexFunc(r.topic.exchanges, func(e *exchange) bool { return e.Method == http.MethodGet && e.apiPath() == "/access/acl" })
 	if i < 0 {
 		return
 	}

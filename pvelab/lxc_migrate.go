@@ -154,7 +154,7 @@ func (m *ctMigration) move(t *task) error {
 			return err
 		}
 		g.conf["lock"] = "migrate"
-		ok := false
+		var ok bool
 		if locals, ok = m.scan(t, g, m.checkLocal); !ok {
 			return fail("can't migrate CT - check log")
 		}
