@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/netip"
+	"path"
 	"slices"
 	"strings"
 
@@ -19,9 +20,8 @@ type guestSeed struct {
 	// instance is the seed's instance id, host the name that the guest was
 	// given, "" for none.
 	instance, host string
-	// addresses are by MAC address in lower case, in CIDR notation or "dhcp"; nil
-	// means that the seed says nothing of the network.
-	addresses map[string][]string
+	// devices are nil where the seed says nothing of the network.
+	devices []seedDevice
 	// errors are what cloud-init complains about.
 	errors []string
 }
@@ -135,12 +135,12 @@ type seedNetwork struct {
 	Network   *seedNetwork
 	Version   int
 	Ethernets map[string]struct {
-		Match     struct{ MACAddress string }
+		Match     struct{ MACAddress, Name, Driver string }
 		Addresses []string
 		DHCP4     bool
 	}
 	Config []struct {
-		Type       string
+		Type, Name string
 		MACAddress string `yaml:"mac_address"`
 		Subnets    []struct{ Type, Address string }
 	}
@@ -158,41 +158,73 @@ func (s *guestSeed) network(content string) {
 	if n.Network != nil {
 		n = *n.Network
 	}
-	s.addresses = map[string][]string{}
-	give := func(mac, address string) {
-		mac = strings.ToLower(mac)
-		s.addresses[mac] = append(s.addresses[mac], address)
-	}
-	for _, device := range n.Ethernets {
-		for _, address := range device.Addresses {
-			give(device.Match.MACAddress, address)
+	s.devices = []seedDevice{}
+	for _, id := range sortedKeys(n.Ethernets) {
+		ethernet := n.Ethernets[id]
+		device := seedDevice{mac: ethernet.Match.MACAddress, name: ethernet.Match.Name, driver: ethernet.Match.Driver, addresses: ethernet.Addresses}
+		if device.mac+device.name+device.driver == "" {
+			device.name = id
 		}
-		if device.DHCP4 {
-			give(device.Match.MACAddress, "dhcp")
+		if ethernet.DHCP4 {
+			device.addresses = append(device.addresses, "dhcp")
 		}
+		s.devices = append(s.devices, device)
 	}
-	for _, device := range n.Config {
-		for _, subnet := range device.Subnets {
+	for _, entry := range n.Config {
+		device := seedDevice{mac: entry.MACAddress}
+		if device.mac == "" {
+			device.name = entry.Name
+		}
+		for _, subnet := range entry.Subnets {
 			address := subnet.Address
 			if strings.HasPrefix(subnet.Type, "dhcp") {
 				address = "dhcp"
 			}
-			give(device.MACAddress, address)
+			device.addresses = append(device.addresses, address)
 		}
+		s.devices = append(s.devices, device)
 	}
 }
 
-// of are the addresses that a NIC has by the seed.
-func (s *guestSeed) of(dev nic) []netip.Prefix {
-	if s.addresses == nil {
+// seedDevice gives addresses, in CIDR notation or "dhcp", to the NICs that match all that
+// it names. Name and driver are shell patterns.
+type seedDevice struct {
+	mac, name, driver string
+	addresses         []string
+}
+
+// matches reports whether it is about the VM's netN. The lab does not know how a guest names
+// that, so each of the usual names will do.
+func (d seedDevice) matches(n int, dev nic) bool {
+	fits := func(pattern string, names ...string) bool {
+		return pattern == "" || slices.ContainsFunc(names, func(name string) bool {
+			ok, _ := path.Match(pattern, name) // A malformed pattern matches nothing.
+			return ok
+		})
+	}
+	const firstSlot = 18
+	return (d.mac == "" || strings.EqualFold(d.mac, dev["macaddr"])) && fits(d.driver, dev["model"], dev["model"]+"_net") &&
+		fits(d.name, indexed("eth", n), indexed("ens", firstSlot+n), indexed("enp0s", firstSlot+n), indexed("enp6s", firstSlot+n))
+}
+
+// of are the addresses that the VM's netN has by the seed.
+func (s *guestSeed) of(n int, dev nic) []netip.Prefix {
+	if s.devices == nil {
 		return []netip.Prefix{leasedAddress(dev)}
 	}
 	var list []netip.Prefix
-	for _, text := range s.addresses[strings.ToLower(dev["macaddr"])] {
-		if text == "dhcp" {
-			list = append(list, leasedAddress(dev))
-		} else if address, err := netip.ParsePrefix(text); err == nil {
-			list = append(list, address)
+	for _, device := range s.devices {
+		if !device.matches(n, dev) {
+			continue
+		}
+		for _, text := range device.addresses {
+			address, err := netip.ParsePrefix(text)
+			if text == "dhcp" {
+				address, err = leasedAddress(dev), nil
+			}
+			if err == nil && !slices.Contains(list, address) {
+				list = append(list, address)
+			}
 		}
 	}
 	return list

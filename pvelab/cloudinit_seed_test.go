@@ -36,6 +36,9 @@ func TestGuestReadsItsSeed(t *testing.T) {
 		good    = "#cloud-config\nhostname: from-user\n"
 		network = `{"version": 2, "ethernets": {"eth0": {"match": {"macaddress": "bc:24:11:00:00:01"}, "addresses": ["10.0.0.11/24"]}}}`
 	)
+	withNetwork := func(config string) map[string]string {
+		return map[string]string{"user-data": good, "meta-data": meta, "network-config": config}
+	}
 	for _, tc := range []struct {
 		name, label     string
 		files           map[string]string
@@ -54,6 +57,11 @@ func TestGuestReadsItsSeed(t *testing.T) {
 		{"another device's network", "cidata", map[string]string{
 			"user-data": good, "meta-data": meta, "network-config": strings.ReplaceAll(network, "00:01", "00:02"),
 		}, "from-user", "", "[]"},
+		{"dhcp4 by a pattern", "cidata", withNetwork(`{version: 2, ethernets: {all: {match: {name: "e*"}, dhcp4: true}}}`), "from-user", "dhcp", "[]"},
+		{"dhcp4 by the driver", "cidata", withNetwork(`{version: 2, ethernets: {all: {match: {driver: virtio_net}, dhcp4: yes}}}`), "from-user", "dhcp", "[]"},
+		{"dhcp4 by the id", "cidata", withNetwork(`{version: 2, ethernets: {ens18: {dhcp4: true}}}`), "from-user", "dhcp", "[]"},
+		{"dhcp4 of another name", "cidata", withNetwork(`{version: 2, ethernets: {eth1: {dhcp4: true}}}`), "from-user", "", "[]"},
+		{"dhcp by a name in version 1", "cidata", withNetwork(`{version: 1, config: [{type: physical, name: eth0, subnets: [{type: dhcp}]}]}`), "from-user", "dhcp", "[]"},
 		{"no network", "cidata", map[string]string{"user-data": good, "meta-data": meta}, "from-user", "dhcp", "[]"},
 		{"another label", "install", map[string]string{"user-data": good, "meta-data": meta}, "vm", "dhcp", ""},
 	} {

@@ -135,6 +135,7 @@ func (c *comparison) text(at, want, got string) {
 		want, got = strings.Join(w, ","), strings.Join(g, ",")
 	case exactly, ordered, logLines, ownTasks:
 	}
+	want, got = hostRE.ReplaceAllString(want, "$1$2"), hostRE.ReplaceAllString(got, "$1$2")
 	if !c.bindings.same(want, got) {
 		c.differ(at, "%s, not %s", describe(got), describe(c.bindings.peek(want)))
 	}
@@ -225,11 +226,14 @@ func (c *comparison) ownTasks(want, got []any) (w, g []any) {
 	return w, g
 }
 
+// hostRE is what the recorder's qemu-img called itself, and process ids in file names.
+var hostRE = regexp.MustCompile(`(qemu-img)\.real|(/tmp_|\.tmp_dwnl\.)\d+`)
+
 // speedRE is the speed of an unpacking.
 var speedRE = regexp.MustCompile(`, \d+(\.\d+)?MiB/s`)
 
 // wgetRE is when and how fast wget loaded a file, and under which name.
-var wgetRE = regexp.MustCompile(`\d{4}-\d\d-\d\d \d\d:\d\d:\d\d|\([\d.]+ [KMG]?B/s\)| *[\d.]+[KMG]?=[\d.]+s|tmp_(dwnl|dcom)\.\d+`)
+var wgetRE = regexp.MustCompile(`\d{4}-\d\d-\d\d \d\d:\d\d:\d\d|\([\d.]+ [KMG]?B/s\)| *[\d.]+[KMG]?=[\d.]+s|tmp_(dwnl|dcom)\.\d+|0K[ .]+100%`)
 
 var progressRE = regexp.MustCompile(`^transferred \d`)
 

@@ -19,7 +19,6 @@ const noMakers = "it names the makers of processors"
 var deviations = []deviation{
 	{"", "03", []int{11}, noMakers},
 	{"", "05", []int{33}, "the recorder's stand-in for ACME had no plugins"},
-	{"", "a3", []int{20}, "it names a file by the process that loaded it"},
 }
 
 func whyDifferent(version, topicID string, n int) string {

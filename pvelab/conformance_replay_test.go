@@ -349,7 +349,11 @@ func (r *replay) multipart(e *exchange) (io.Reader, string, error) {
 		if chunked {
 			size = 1 // PVE looks no further than the headers.
 		}
-		if _, err := file.Write(make([]byte, size)); err != nil {
+		data := make([]byte, size)
+		if r.topic.id == "v6" {
+			data = recordedImage(e.Note, size)
+		}
+		if _, err := file.Write(data); err != nil {
 			return nil, "", err
 		}
 	}

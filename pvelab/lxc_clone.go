@@ -140,6 +140,8 @@ func (cl *ctCloning) planMount(key, value string) error {
 		return err
 	}
 	switch {
+	case cl.full && cl.running && cl.snapname == "" && !l.has(runningCloneText):
+		return fail("Cannot do full clones on a running container without snapshots")
 	case cl.full && cl.running && cl.snapname == "":
 		return fail("Full clone of a running container is only possible from a snapshot")
 	// A clone of a raw file would be qcow2, which no container can use.

@@ -1,6 +1,7 @@
 package pvelab
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -51,7 +52,7 @@ func updateCT(c *call) (any, error) {
 		}
 		g.adopt(draft)
 		g.settleTexts()
-		return c.lab.checkCTNICs(g)
+		return cmp.Or(c.lab.checkArch(g), c.lab.checkCTNICs(g))
 	})
 }
 
@@ -244,6 +245,17 @@ func (l *Lab) checkCTNICs(g *guest) error {
 		if isNet(key) && parseProps(g.conf[key], "")["bridge"] == "" {
 			return fail("bridge '' does not exist")
 		}
+	}
+	return nil
+}
+
+var lineNoArch = perlLine{newer: "729", older: "676"}
+
+// checkArch fails once arch was deleted: when the configuration has been written, and at
+// each start.
+func (l *Lab) checkArch(g *guest) error {
+	if g.conf["arch"] == "" {
+		return fail("missing 'arch' - internal error%s", l.perlLine("LXC.pm", lineNoArch))
 	}
 	return nil
 }

@@ -200,13 +200,35 @@ func (cr *ctCreation) build(t *task) error {
 		return err
 	}
 	t.logf("Total bytes read: 2191360 (2.1MiB, 93MiB/s)")
-	t.logf("Detected container architecture: %s", templateArch(cr.template))
+	cr.detect(t.logf)
 	t.lab.locked(func() { cr.write(conf) })
 	if err := t.sleep(allocTime); err != nil {
 		return err
 	}
 	t.lab.locked(func() { cr.finish(conf) })
 	return nil
+}
+
+// detect sets ostype and arch from the template. An arch that was given stays, right or
+// not; of the ostypes only "unmanaged" does, and then no arch is detected.
+func (cr *ctCreation) detect(log logger) {
+	given, found := cr.set["ostype"], templateOS(cr.template)
+	switch {
+	case given == "":
+		cr.set["ostype"] = found
+	case given != "unmanaged" && found != "unmanaged" && given != found: // The lab believes what it cannot tell by the name.
+		log("got unexpected ostype (%s != %s)", found, given)
+		cr.set["ostype"] = found
+	}
+	switch {
+	case cr.set["arch"] != "":
+	case given == "unmanaged":
+		cr.set["arch"] = "amd64"
+		log("Falling back to amd64.\nUse `pct set VMID --arch ARCH` to change.")
+	default:
+		cr.set["arch"] = templateArch(cr.template)
+		log("Detected container architecture: %s", cr.set["arch"])
+	}
 }
 
 func (cr *ctCreation) archive() (file string) {
@@ -263,12 +285,6 @@ func (cr *ctCreation) write(conf guestConfig) {
 	}
 	if cr.unprivileged {
 		conf["unprivileged"] = "1"
-	}
-	if conf["ostype"] == "" {
-		conf["ostype"] = templateOS(cr.template)
-	}
-	if conf["arch"] == "" {
-		conf["arch"] = templateArch(cr.template)
 	}
 	g.conf = maps.Clone(conf)
 }

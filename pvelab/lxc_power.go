@@ -1,6 +1,7 @@
 package pvelab
 
 import (
+	"cmp"
 	"strconv"
 	"time"
 )
@@ -66,7 +67,7 @@ func (l *Lab) prepareCTStart(node string, vmid int) error {
 		}
 	}
 	l.applyCTPending(g)
-	return l.checkCTHardware(g)
+	return cmp.Or(l.checkArch(g), l.checkCTHardware(g))
 }
 
 // applyCTPending makes the changes that wait, when a container stops and when it starts.

@@ -198,7 +198,7 @@ func (g *guest) addresses(n int, dev nic) []netip.Prefix {
 	}
 	var list []netip.Prefix
 	if g.run.seed != nil {
-		list, ip = g.run.seed.of(dev), ""
+		list, ip = g.run.seed.of(n, dev), ""
 	}
 	if ip == "dhcp" {
 		list = append(list, leasedAddress(dev))

@@ -23,7 +23,7 @@ type creation struct {
 
 // createControl parameters steer a creation and are no options.
 var createControl = []string{
-	"archive", "bwlimit", "force", "ha-managed", "import-working-storage", "live-restore", "node",
+	"archive", "bwlimit", "force", "ha-managed", "live-restore", "node",
 	"pool", "start", "storage", "unique", "vmid",
 }
 

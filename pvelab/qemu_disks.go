@@ -200,23 +200,36 @@ func newDiskSize(key, gibs string) int64 {
 
 func (m *diskMaker) imported(key string, d drive) error {
 	source := d["import-from"]
+	if disk, err := m.c.lab.parseVolume(source); err == nil && disk.archive != "" {
+		return m.fromOVA(key, d, disk)
+	}
 	src, err := m.c.lab.volume(m.g.node, source)
 	if err != nil {
 		return m.noSource(source, err)
 	}
+	v, err := m.copyImage(d, src)
+	if err != nil {
+		return err
+	}
+	m.store(key, d, v.volid, v.size, true)
+	return nil
+}
+
+// copyImage makes a drive's volume as a copy of another.
+func (m *diskMaker) copyImage(d drive, src *volume) (*volume, error) {
 	storageID, _, _ := d.newDisk()
 	s, err := m.storage(storageID)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	owner, slot, err := m.sourceDrive(src, s)
 	if err != nil {
-		return fmt.Errorf("cannot import from '%s' - %w", source, err)
+		return nil, fmt.Errorf("cannot import from '%s' - %w", src.volid, err)
 	}
-	m.log("create full clone of drive %s(%s)", strings.TrimLeft(slot+" ", " "), source)
+	m.log("create full clone of drive %s(%s)", strings.TrimLeft(slot+" ", " "), src.volid)
 	v, err := m.alloc(s, s.resolveFormat(orDefault(d["format"], src.format)), "", src.virtualSize())
 	if err != nil {
-		return err
+		return nil, err
 	}
 	v.contentID = src.contentID
 	if m.c.lab.has(copiesLogged) {
@@ -228,8 +241,7 @@ func (m *diskMaker) imported(key string, d drive) error {
 		logTransfer(m.log, v.size, transferSteps)
 	}
 	delete(d, "import-from")
-	m.store(key, d, v.volid, v.size, true)
-	return nil
+	return v, nil
 }
 
 // sourceDrive finds the VM that owns the source of an import, and its slot there: "" where
@@ -315,6 +327,8 @@ func allocLine(v *volume) string {
 		return fmt.Sprintf("  Logical volume \"%s\" created.", name)
 	case v.format == "raw":
 		return fmt.Sprintf("Formatting '%s', fmt=raw size=%d preallocation=off", path, v.size)
+	case v.format == "vmdk":
+		return fmt.Sprintf("Formatting '%s', fmt=vmdk size=%d compat6=off hwversion=undefined", path, v.size)
 	}
 	layout, backing := "cluster_size=65536 extended_l2=off preallocation=metadata", ""
 	if v.parent != "" {

@@ -307,6 +307,9 @@ func (l *Lab) applyPending(c *call, g *guest, failed map[string]string, log logg
 		value := g.pending[key]
 		delete(g.pending, key)
 		g.conf.set(key, value)
+		if d := parseDrive(value); c != nil && isDriveSlot(key) && d.isCloudInit() && d.consistent(key) {
+			log("generating cloud-init ISO")
+		}
 	}
 	g.dropUsed()
 }
@@ -314,6 +317,9 @@ func (l *Lab) applyPending(c *call, g *guest, failed map[string]string, log logg
 // detach takes a drive off its slot: its volume is removed with force, kept as
 // unusedN without.
 func (l *Lab) detach(c *call, g *guest, key string, force bool) error {
+	if !parseDrive(g.conf[key]).consistent(key) {
+		return nil // PVE cannot read a cloud-init drive in a virtio slot, and leaves its volume.
+	}
 	d := parseDrive(g.conf[key])
 	if !force {
 		return l.registerUnused(g, d)

@@ -281,6 +281,14 @@ func (c *call) checkImport(vmid int, key, source string) error {
 		text := fmt.Sprintf("%s has wrong type '%s' - needs to be 'images' or 'import'", source, v.content)
 		return badParams(map[string]string{key: text})
 	}
+	if v.format == "ova" || v.format == "ovf" {
+		return fail("volume '%s' - not a QEMU image format '%s'", source, v.format)
+	}
+	if v.archive != "" {
+		if err := c.checkWorkingStorage(key, v); err != nil {
+			return err
+		}
+	}
 	if v.vmid != 0 {
 		return c.require(guestPath(v.vmid), "VM.Clone")
 	}

@@ -188,7 +188,12 @@ func (m *moving) copy(t *task) error {
 	if err != nil {
 		return err
 	}
-	if err := transfer(t, v.size); err != nil {
+	if m.slot == "efidisk0" { // It is copied without a word.
+		err = t.sleep(copyTime(v.size))
+	} else {
+		err = transfer(t, v.size)
+	}
+	if err != nil {
 		if errors.Is(err, errTaskLost) {
 			return err
 		}

@@ -2,10 +2,10 @@ package pvelab
 
 import (
 	"bytes"
+	"cmp"
 	"compress/bzip2"
 	"compress/gzip"
 	"context"
-	"encoding/binary"
 	"errors"
 	"io"
 	"net"
@@ -18,6 +18,8 @@ type remoteFile struct {
 	// data are nil where the lab made the file up.
 	data []byte
 	size int64
+	// unpackedSize is that of what a made-up file was packed from; 0 for its own.
+	unpackedSize int64
 	// kind is its media type, where the server tells one.
 	kind string
 	// algorithm and checksum are what the file was loaded with.
@@ -77,7 +79,11 @@ func hostOf(from string) (string, error) {
 func (f *remoteFile) unpack(compression string) error {
 	f.algorithm, f.checksum = "", ""
 	if f.data == nil {
+		f.size = cmp.Or(f.unpackedSize, f.size)
 		return nil
+	}
+	if compression == "zst" && bytes.HasPrefix(f.data, []byte("\x1f\x8b")) { // zstd reads gzip, too.
+		compression = "gz"
 	}
 	var from io.Reader
 	var err error
@@ -108,28 +114,4 @@ func (v *volume) hold(file *remoteFile) {
 	if file.data != nil {
 		v.virtual = virtualSizeOf(v.format, file.data)
 	}
-}
-
-// qcow2Magic begins a qcow2 image; the size of its disk follows at byte 24.
-const (
-	qcow2Magic = "QFI\xfb"
-	qcow2Head  = 32
-)
-
-// virtualSizeOf is the size of the disk that an image holds.
-func virtualSizeOf(format string, data []byte) int64 {
-	if format == "qcow2" && len(data) >= qcow2Head {
-		return int64(binary.BigEndian.Uint64(data[24:qcow2Head])) //nolint:gosec // No disk is that large.
-	}
-	return int64(len(data))
-}
-
-// checkImage has a look at a disk image, as PVE does with what it did not make itself.
-// Without data there is nothing to look at.
-func (t *task) checkImage(name volumeName, path string, data []byte) error {
-	if data == nil || name.content != "import" || name.format != "qcow2" || len(data) >= qcow2Head && string(data[:4]) == qcow2Magic {
-		return nil
-	}
-	t.logf("command '/usr/bin/qemu-img info '--output=json' %s -f %s' failed: exit code 1", path, name.format)
-	return fail("qemu-img: Could not open '%s': Image is not in %s format", path, name.format)
 }

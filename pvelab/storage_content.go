@@ -161,7 +161,7 @@ func contentInfo(c *call) (any, error) {
 		return nil, fail("volume_size_info on '%s' failed - no format", volid)
 	}
 	out := map[string]any{"path": v.path(), "size": v.virtualSize(), "used": v.used, "format": v.format}
-	if v.content != "images" && v.content != "import" && s.kind != kindPBS {
+	if v.content != "images" && (v.content != "import" || v.format == "ova") && s.kind != kindPBS {
 		// QEMU's tools look at the file as a raw image of whole sectors.
 		out["size"], out["format"] = (v.size+511)/512*512, "raw"
 	}

@@ -27,7 +27,7 @@ func TestDownload(t *testing.T) {
 			if made := files["local:import/made.qcow2"]; made.size != madeUpSize || made.virtual != templateDisk {
 				t.Errorf("%s: made up with %d bytes for a disk of %d", version, made.size, made.virtual)
 			}
-			if found := files["local:import/real.raw"]; found.virtual != int64(len(found.data)) || !strings.HasPrefix(string(found.data), "# Recordings") {
+			if found := files["local:import/real.raw"]; found.virtual != (found.size+511)/512*512 || !strings.HasPrefix(string(found.data), "# Recordings") {
 				t.Errorf("%s: loaded %d bytes", version, found.size)
 			}
 		})

@@ -66,6 +66,10 @@ const (
 	ctPreconditions = feature(pve90)
 	// destroyWarnings: a volume that cannot be found or freed is a warning of the task.
 	destroyWarnings = feature(pve92)
+	// ovaIntoVM: a disk of an OVA can be imported into a VM that exists; before that waited for the VM's own lock.
+	ovaIntoVM = feature(pve92)
+	// resizePreallocation: qemu-img is told what to preallocate when it resizes.
+	resizePreallocation = feature(pve92)
 	// bareBooleans: a property string's default key takes "yes" and "on", too.
 	bareBooleans = feature(pve92)
 )
@@ -108,6 +112,8 @@ const (
 	agentChannel = feature(pve92)
 	// requiredByText tells of a parameter that is missing since another one needs it.
 	requiredByText = feature(pve92)
+	// runningCloneText is how the clone of a running container is refused.
+	runningCloneText = feature(pve92)
 	// newPerlLines are where PVE's code dies.
 	newPerlLines = feature(pve92)
 )

@@ -48,6 +48,8 @@ type volumeName struct {
 	// parent is the base volume's name of a linked clone, as in
 	// 9000/base-9000-disk-0.qcow2 on a directory. Thin LVM names none.
 	parent string
+	// archive is the name of the OVA that holds a disk.
+	archive string
 }
 
 var (
@@ -92,6 +94,10 @@ func (s *storage) parse(name string) (volumeName, error) {
 	}
 	if m := imageNameRE.FindStringSubmatch(name); m != nil {
 		return v, v.parseImage(m[1], m[2])
+	}
+	if m := archivedDiskRE.FindStringSubmatch(name); m != nil {
+		v.content, v.archive, v.file, v.format = "import", m[1], m[2], m[3]
+		return v, nil
 	}
 	content, file, _ := strings.Cut(name, "/")
 	re := fileNameREs[content]

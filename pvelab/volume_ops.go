@@ -43,7 +43,7 @@ func (l *Lab) freeLogged(node, volid string, log logger) error {
 	return l.freeVolume(node, volid)
 }
 
-// resizeVolume sets an image's size in bytes.
+// resizeVolume sets an image's size in bytes. A template's file is immutable.
 func (l *Lab) resizeVolume(node, volid string, size int64) error {
 	v, err := l.volume(node, volid)
 	if err != nil {
@@ -51,6 +51,13 @@ func (l *Lab) resizeVolume(node, volid string, size int64) error {
 	}
 	if v.format != "raw" && v.format != "qcow2" && v.storage.kind != typeZFS {
 		return fail("can't resize this image format")
+	}
+	if v.base && v.storage.path != "" {
+		option := ""
+		if l.has(resizePreallocation) {
+			option = "'--preallocation=off' "
+		}
+		return fail("command '/usr/bin/qemu-img resize %s-f %s %s %d' failed: exit code 1", option, v.format, v.path(), size)
 	}
 	if size > v.size && v.storage.lab.storageFull(v.storageID) {
 		return v.storage.checkSpace(v.volumeName)

@@ -1,0 +1,103 @@
+package pvelab
+
+import (
+	"archive/tar"
+	"bytes"
+	"context"
+	"encoding/binary"
+	"os"
+	"path"
+	"slices"
+	"strings"
+)
+
+// The recorder's unrecorded steps and the lab's deviations in the topics about containers'
+// systems and templates, and about the formats of images.
+func init() {
+	floors["9.2"] += 479
+	floors["8.4"] += 473
+	merge("v5", map[int][]step{150: {rawLinesOf601}, 164: {tasksOver}, 190: {onlyIn("8.4", hashOrder("mp0"))}})
+	merge("v6", map[int][]step{1: {serveImages}})
+	const tools = "what rsync, qemu-img and the firmware's tools print is the recorder's"
+	deviations = append(deviations,
+		deviation{topic: "v5", numbers: []int{176, 187, 192}, why: tools},
+		deviation{topic: "v6", numbers: []int{251}, why: tools},
+		deviation{"8.4", "v5", []int{19}, perlWarnings},
+		deviation{"9.2", "v6", []int{278, 282}, perlWarnings},
+		deviation{"8.4", "v6", []int{274, 278}, perlWarnings},
+		deviation{"8.4", "v6", []int{42}, "the refusal came before the connection was cut this time"},
+	)
+}
+
+const perlWarnings = "Perl's warnings are not in the lab's logs"
+
+func rawLinesOf601(r *replay) {
+	err := r.lab.SetLXCLines(601, "lxc.apparmor.profile: unconfined", "lxc.cgroup2.devices.allow: c 10:200 rwm",
+		"lxc.cgroup2.devices.allow: c 226:* rwm", "lxc.mount.entry: /dev/net dev/net none bind,create=dir,optional")
+	if err != nil {
+		r.t.Error(err)
+	}
+}
+
+// recordedImage is a file of that size in bytes and of the kind that a note names, with a
+// disk of 1 MiB. Zeroes stand for all others.
+func recordedImage(note string, size int) []byte {
+	data := make([]byte, size)
+	switch {
+	case strings.Contains(note, "OVA"):
+		var archive bytes.Buffer
+		w := tar.NewWriter(&archive)
+		for name, content := range map[string][]byte{"tiny.ovf": []byte("<Envelope/>"), "disk1.vmdk": recordedImage(" vmdk", sectorSize)} {
+			_ = w.WriteHeader(&tar.Header{Name: name, Size: int64(len(content))}) // A buffer takes all.
+			_, _ = w.Write(content)
+		}
+		_ = w.Close()
+		copy(data, archive.Bytes())
+	case strings.Contains(note, " vmdk"):
+		copy(data, vmdkMagic)
+		binary.LittleEndian.PutUint64(data[12:], mib/sectorSize)
+	case strings.Contains(note, "a qcow2"):
+		copy(data, qcow2Magic)
+		binary.BigEndian.PutUint64(data[24:], mib)
+	}
+	return data
+}
+
+// serveImages gives the lab the files of the recorder's server, in their sizes.
+func serveImages(r *replay) {
+	const octets, gz = "application/octet-stream", "application/gzip"
+	zeroes, err := os.ReadFile("testdata/zeros.raw.gz") // 1 MiB, packed by gzip.
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	files := map[string]remoteFile{
+		"zeros.raw.gz":  {data: zeroes, kind: gz},
+		"zeros.raw.zst": {size: 54, unpackedSize: mib, kind: "application/zstd"},
+		"zeros.raw.bz2": {size: 45, unpackedSize: mib, kind: "application/x-bzip2"},
+		"zeros.raw.lzo": {size: 4831, unpackedSize: mib, kind: octets},
+		"ct.tar.gz":     {size: recordedSize(r, "v6i:vztmpl/ct.tar.gz"), kind: gz},
+		"d.qcow2":       {data: recordedImage("a qcow2", 196616), kind: octets},
+		"d.qcow2.gz":    {data: make([]byte, 399), kind: gz},
+		"tiny.ova":      {data: recordedImage("OVA", 71680), kind: octets},
+	}
+	r.lab.locked(func() {
+		r.lab.remote = func(_ context.Context, url string) (*remoteFile, error) {
+			file := files[path.Base(url)]
+			file.size = max(file.size, int64(len(file.data)))
+			return &file, nil
+		}
+	})
+}
+
+// recordedSize is what a content list of the topic tells of a volume.
+func recordedSize(r *replay, volid string) int64 {
+	for _, e := range r.topic.exchanges {
+		body, _ := e.Body.(map[string]any)
+		list, _ := body["data"].([]any)
+		if i := slices.IndexFunc(list, func(v any) bool { return kindOf(v) == "object" && v.(map[string]any)["volid"] == volid }); i >= 0 {
+			return parseCount(describe(list[i].(map[string]any)["size"]))
+		}
+	}
+	r.t.Fatalf("no list has %s", volid)
+	return 0
+}
