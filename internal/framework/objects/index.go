@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
@@ -98,6 +99,9 @@ func (k *Kind) knownFact(ctx context.Context, client *proxmox.Client, d settings
 
 // isTaken reports whether the object that a document would create exists. A plan may use the shared lists.
 func (k *Kind) isTaken(ctx context.Context, client *proxmox.Client, d settings.Document, planning bool) (bool, error) {
+	if k.Facts && k.Guests != nil && lifecycle.IsACLRestored(client, k.Guests(d)...) {
+		return false, nil // This run has put it back itself.
+	}
 	if k.Facts {
 		if known, err := k.knownFact(ctx, client, d); known == nil {
 			return false, err
