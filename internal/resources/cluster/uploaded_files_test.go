@@ -11,9 +11,9 @@ import (
 func TestCertificateFilesAsSaved(t *testing.T) {
 	t.Parallel()
 	lab := networkLab(t)
-	certificate, key := signed(t, "pve1.example.com")
+	certificate, key := signed(t, "pve2.example.com")
 	config := func(certificate, key string) o {
-		return o{"node": "pve1", "uploaded": o{"certificate": certificate, "private_key_wo": key}}
+		return o{"node": "pve2", "uploaded": o{"certificate": certificate, "private_key_wo": key}}
 	}
 	object := lab.Manage(t, "proxmox_certificate")
 	encrypted := string(pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: []byte("sealed")}))
