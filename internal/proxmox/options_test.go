@@ -36,22 +36,26 @@ func TestOptions(t *testing.T) {
 		change func(*Options)
 		wrong  map[string]string
 	}{
-		"valid":            {func(*Options) {}, nil},
-		"nothing":          {func(o *Options) { *o = Options{} }, map[string]string{"Endpoint": "missing", "TokenID": "empty", "TokenSecret": "missing"}},
-		"http":             {func(o *Options) { o.Endpoint = "http://pve1" }, map[string]string{"Endpoint": "https://"}},
-		"no scheme":        {func(o *Options) { o.Endpoint = "pve1:8006" }, map[string]string{"Endpoint": "https://"}},
-		"a path":           {func(o *Options) { o.Endpoint = "https://pve1/api2/json/nodes" }, map[string]string{"Endpoint": "must end after"}},
-		"credentials":      {func(o *Options) { o.Endpoint = "https://root:x@pve1" }, map[string]string{"Endpoint": "credentials"}},
-		"no host":          {func(o *Options) { o.Endpoint = "https://:8006" }, map[string]string{"Endpoint": "no host"}},
-		"fallback":         {func(o *Options) { o.FallbackEndpoints = []string{"https://pve2", "http://pve3"} }, map[string]string{"FallbackEndpoints": "https://"}},
-		"two kinds":        {func(o *Options) { o.Insecure, o.Fingerprint = true, "AA" }, map[string]string{"Insecure": "only one"}},
-		"bad fingerprint":  {func(o *Options) { o.Fingerprint = "AA:BB" }, map[string]string{"Fingerprint": "32 bytes"}},
-		"no PEM":           {func(o *Options) { o.CAPEM = []byte("x") }, map[string]string{"CAPEM": "no certificate"}},
-		"no CA file":       {func(o *Options) { o.CAFile = "/nowhere/ca.pem" }, map[string]string{"CAFile": "cannot read"}},
-		"range":            {func(o *Options) { o.VMIDRange = VMIDRange{First: 200, Last: 100} }, map[string]string{"VMIDRange": "above"}},
-		"range too low":    {func(o *Options) { o.VMIDRange = VMIDRange{First: 1, Last: 100} }, map[string]string{"VMIDRange": "between 100"}},
-		"templates inside": {func(o *Options) { o.VMIDRange, o.TemplateRange = VMIDRange{200, 299}, VMIDRange{250, 349} }, map[string]string{"TemplateRange": "in common"}},
-		"templates aside":  {func(o *Options) { o.VMIDRange, o.TemplateRange = VMIDRange{200, 299}, VMIDRange{300, 349} }, nil},
+		"valid":           {func(*Options) {}, nil},
+		"nothing":         {func(o *Options) { *o = Options{} }, map[string]string{"Endpoint": "missing", "TokenID": "empty", "TokenSecret": "missing"}},
+		"http":            {func(o *Options) { o.Endpoint = "http://pve1" }, map[string]string{"Endpoint": "https://"}},
+		"no scheme":       {func(o *Options) { o.Endpoint = "pve1:8006" }, map[string]string{"Endpoint": "https://"}},
+		"a path":          {func(o *Options) { o.Endpoint = "https://pve1/api2/json/nodes" }, map[string]string{"Endpoint": "must end after"}},
+		"credentials":     {func(o *Options) { o.Endpoint = "https://root:x@pve1" }, map[string]string{"Endpoint": "credentials"}},
+		"no host":         {func(o *Options) { o.Endpoint = "https://:8006" }, map[string]string{"Endpoint": "no host"}},
+		"fallback":        {func(o *Options) { o.FallbackEndpoints = []string{"https://pve2", "http://pve3"} }, map[string]string{"FallbackEndpoints": "https://"}},
+		"two kinds":       {func(o *Options) { o.Insecure, o.Fingerprint = true, "AA" }, map[string]string{"Insecure": "only one"}},
+		"bad fingerprint": {func(o *Options) { o.Fingerprint = "AA:BB" }, map[string]string{"Fingerprint": "32 bytes"}},
+		"no PEM":          {func(o *Options) { o.CAPEM = []byte("x") }, map[string]string{"CAPEM": "no certificate"}},
+		"no CA file":      {func(o *Options) { o.CAFile = "/nowhere/ca.pem" }, map[string]string{"CAFile": "cannot read"}},
+		"range":           {func(o *Options) { o.VMIDRange = VMIDRange{First: 200, Last: 100} }, map[string]string{"VMIDRange": "above"}},
+		"range too low":   {func(o *Options) { o.VMIDRange = VMIDRange{First: 1, Last: 100} }, map[string]string{"VMIDRange": "between 100"}},
+		"templates inside": {func(o *Options) {
+			o.VMIDRange, o.TemplateRange = VMIDRange{First: 200, Last: 299}, VMIDRange{First: 250, Last: 349}
+		}, map[string]string{"TemplateRange": "in common"}},
+		"templates aside": {func(o *Options) {
+			o.VMIDRange, o.TemplateRange = VMIDRange{First: 200, Last: 299}, VMIDRange{First: 300, Last: 349}
+		}, nil},
 		"limits":           {func(o *Options) { o.Limits.Requests = -1 }, map[string]string{"Limits": "negative"}},
 		"no secret file":   {func(o *Options) { o.TokenSecret, o.TokenSecretFile = "", "/nowhere/x" }, map[string]string{"TokenSecretFile": "cannot read"}},
 		"secret and file":  {func(o *Options) { o.TokenSecretFile = "x" }, map[string]string{"TokenSecretFile": "not both"}},
