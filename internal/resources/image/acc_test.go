@@ -174,6 +174,7 @@ resource "proxmox_vm" "test" {
 	}
 	b.apply(image + vm("proxmox_image.test.volume_id"))
 	b.wantFiles(".iso")
+	acctest.Says(t, acctest.MustRun(t, b.Workspace, "plan", "-replace="+address), "cannot be replaced while it is in a drive")
 	// The VM lets go of it first.
 	b.apply(image + vm(`"none"`))
 	acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")

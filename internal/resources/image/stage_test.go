@@ -63,7 +63,7 @@ func TestStagingHasALimitAndLeavesNoFile(t *testing.T) {
 // time as a multiple of that of the command-line tool, which does not hash.
 func BenchmarkStage(b *testing.B) {
 	disk := filepath.Join(b.TempDir(), "disk.raw")
-	random := rand.New(rand.NewPCG(1, 1)) //nolint:gosec // Test data.
+	random := rand.New(rand.NewPCG(1, 1))
 	var data []byte
 	for len(data) < 64<<20 {
 		data = strconv.AppendUint(append(data, " block "...), random.Uint64N(1<<20), 36)
