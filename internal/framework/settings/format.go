@@ -54,3 +54,6 @@ var CalendarEvent = Accepting(func(text string) bool {
 	}
 	return true
 }, `a calendar event such as "02:30", "*/15" or "mon..fri 22:00"`)
+
+// TimeZone accepts what is spelled like a time zone. Which ones exist is up to the node.
+var TimeZone = Matching(`[A-Z][\w+/-]+`, `a time zone such as "Europe/Berlin" or "UTC"`)

@@ -26,6 +26,8 @@ const (
 	OneLine Stored = 1 << iota
 	// NotZero texts cannot be "0", which PVE treats as empty.
 	NotZero
+	// NotEmpty texts cannot be unset by an empty one, as is so wherever a row has a default.
+	NotEmpty
 	// ASCII texts hold nothing else.
 	ASCII
 	// Bytes are written to a file without encoding, and used by programs that expect UTF-8:
@@ -129,6 +131,9 @@ func (s *Setting) textProblem(value attr.Value) string {
 	printed := s.Form.Print(value)
 	if _, isText := s.Form.(Text); isText && printed == "" && s.Source == Required {
 		return "is required, and must not be empty"
+	}
+	if printed == "" && (stored&NotEmpty != 0 || !IsNull(s.Absent) && s.Form.Print(s.Absent) != "") {
+		return "is empty, and Proxmox VE would go on with another value. Set a value, or remove the attribute (null)"
 	}
 	if printed == "" {
 		return ""

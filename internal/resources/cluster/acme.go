@@ -67,7 +67,7 @@ func seeAccount(account proxmox.Object) {
 	account["tos_url"] = account["tos"]
 }
 
-var acmeURL = formatted(settings.OneLine|settings.ASCII, settings.Matching(`https?://\S+`, "an http or https URL"))
+var acmeURL = formatted(settings.OneLine|settings.ASCII|settings.NotEmpty, settings.Matching(`https?://\S+`, "an http or https URL"))
 
 // reconcileAccount keeps the contacts where the authority returns none, and the terms, which
 // count at creation only.

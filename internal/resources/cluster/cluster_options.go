@@ -37,7 +37,7 @@ var clusterOptions = objects.Kind{
 			option("http_proxy", formatted(settings.OneLine|settings.Bytes, settings.Matching(`http://.*`, "a URL that begins with http://")), "The proxy that PVE loads updates and images through, such as `http://proxy.example.com:3128`."),
 			option("keyboard", formatted(settings.OneLine, settings.Matching(`[a-z]{2}(-[a-z]{2})?`, `a layout such as "de" or "en-us"`)), "The keyboard of VMs in the console, such as `de` or `en-us`."),
 			option("language", formatted(settings.OneLine, settings.Matching(`[a-z]{2,3}(_[A-Z]{2})?`, `a language such as "de" or "pt_BR"`)), "The language of the web interface."),
-			option("mac_prefix", settings.Text{Fold: strings.ToUpper, Formats: []settings.Format{macPrefix}}, "What new MAC addresses begin with. PVE's default is `BC:24:11`."),
+			option("mac_prefix", settings.Text{Stored: settings.NotEmpty, Fold: strings.ToUpper, Formats: []settings.Format{macPrefix}}, "What new MAC addresses begin with. PVE's default is `BC:24:11`."),
 			option("max_workers", settings.Integer{Least: 1}, "How many guests are migrated or stopped at once when a node is."),
 			{
 				Name: "registered_tags", Key: "registered-tags", Place: settings.Whole{}, Form: settings.TextSet{Spelling: settings.TagList, Validators: []validator.Set{setvalidator.ValueStringsAre(framework.Tag())}},

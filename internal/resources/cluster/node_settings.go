@@ -39,7 +39,7 @@ var nodeSettings = objects.Kind{
 			},
 			{
 				Name: "timezone", Key: "timezone", Place: settings.Whole{}, Kept: true, Doc: "The time zone, such as `Europe/Berlin`.",
-				Form: formatted(settings.OneLine, settings.Matching(`[A-Z][\w+/-]+`, `a time zone such as "Europe/Berlin" or "UTC"`)),
+				Form: formatted(settings.OneLine|settings.NotEmpty, settings.TimeZone),
 			},
 			{
 				Name: "hosts", Key: "data", Place: ownHosts{}, Form: settings.TextSet{Spelling: hostLines, Validators: []validator.Set{setvalidator.ValueStringsAre(hostLine)}},

@@ -113,8 +113,10 @@ func notificationSecret(key, doc string) []settings.Setting {
 func recipients() []settings.Setting {
 	recipient := settings.Matching(`.{2,64}`, "from 2 to 64 characters long in each element")
 	return []settings.Setting{
-		several("to", "mailto", "The recipients' addresses. Set this, `to_users` or both.", recipient),
-		several("to_users", "mailto-user", "Users of Proxmox VE who receive it, at the addresses that they have there.", recipient),
+		several("to", "mailto", "The recipients' addresses. Set this, `to_users` or both.", recipient,
+			settings.Matching(`[\pL\w+~.-]+(@[A-Za-z0-9.-]+)?`, "a set of email addresses or local user names")),
+		several("to_users", "mailto-user", "Users of Proxmox VE who receive it, at the addresses that they have there.", recipient,
+			settings.Matching(`[^\s:/]+@[A-Za-z][\w.-]+`, `a set of users with their realm, such as "root@pam"`)),
 		notificationText("author", "author", "The sender's name. Defaults to `Proxmox VE`."),
 	}
 }

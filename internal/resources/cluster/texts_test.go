@@ -1,6 +1,7 @@
 package cluster_test
 
 import (
+	"fmt"
 	"net/http"
 	"testing"
 
@@ -103,3 +104,40 @@ func after(calls ...call) func(*testing.T, *protocol.Lab) o {
 
 func creating(path string, params byhand.Params) call { return call{http.MethodPost, path, params} }
 
+
+// converge plans a configuration and applies it as the CLI does. The problem is why the plan
+// has refused it, or else what went wrong afterwards.
+func converge(t *testing.T, lab *protocol.Lab, kind string, object *protocol.Resource, config o) (accepted bool, problem string) {
+	t.Helper()
+	plan, diagnostics := object.Plan(t, config)
+	if plan == nil {
+		return false, diagnostics.Errors().String()
+	}
+	if len(plan.Replace) > 0 {
+		lab.NextRun(t)
+		object.Refresh(t)
+		if successor, diagnostics := lab.Manage(t, kind).Plan(t, config); successor == nil && !diagnostics.Mention("already") {
+			return false, diagnostics.Errors().String()
+		}
+		if failed := object.Apply(t, nil).Errors(); len(failed) > 0 {
+			return true, "the deletion fails: " + failed.String()
+		}
+		lab.NextRun(t)
+		if plan, diagnostics = object.Plan(t, config); plan == nil {
+			return true, "the second plan fails: " + diagnostics.String()
+		}
+	}
+	if !plan.Empty() {
+		if failed := plan.Apply(t).Errors(); len(failed) > 0 {
+			return true, "the apply fails: " + failed.String()
+		}
+	}
+	object.Refresh(t)
+	if plan, diagnostics = object.Plan(t, config); plan == nil {
+		return true, "the next plan fails: " + diagnostics.String()
+	} else if !plan.Empty() {
+		changes := plan.Changes(t)
+		return true, fmt.Sprintf("the next plan changes %v from %#v", changes, object.State[changes[0]])
+	}
+	return true, ""
+}
