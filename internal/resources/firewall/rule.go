@@ -141,6 +141,8 @@ type problem struct{ attribute, text string }
 var (
 	macroForm     = regexp.MustCompile(`^[A-Za-z0-9]+$`)
 	serviceForm   = regexp.MustCompile(`^[a-z][a-z0-9_.+-]*$`)
+	protocolForm  = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9_./-]*|[1-9][0-9]{0,2})?$`)
+	interfaceForm = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_]{1,20}([:.][0-9]+)?$`)
 	lowerName     = regexp.MustCompile(`^[a-z][a-z0-9_-]+$`)
 	nameForm      = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]+$`)
 	setReference  = regexp.MustCompile(`^\+(guest/|dc/|sdn/)?[a-z][a-z0-9_-]{1,63}$`)
@@ -190,6 +192,8 @@ func checkPlace(kind proxmox.FirewallKind, r proxmox.FirewallRule) []problem {
 		found = append(found, problem{"interface", "is not for rules of a security group"})
 	case ofGuest && !proxmox.NetworkSlots.Has(r.Interface):
 		found = append(found, problem{"interface", "is the slot of the guest's network device, such as net0"})
+	case !interfaceForm.MatchString(r.Interface):
+		found = append(found, problem{"interface", "is the name of an interface, such as vmbr0"})
 	}
 	return found
 }
@@ -213,6 +217,9 @@ func checkReference(r proxmox.FirewallRule) []problem {
 // checkTraffic checks protocol, ports and ICMP type.
 func checkTraffic(r proxmox.FirewallRule) []problem {
 	var found []problem
+	if !protocolForm.MatchString(r.Protocol) {
+		found = append(found, problem{"protocol", "is the name or the number of a protocol, such as tcp"})
+	}
 	icmp := slices.Contains(icmpProtocols, r.Protocol)
 	for attribute, ports := range map[string]string{"source_port": r.SourcePort, "destination_port": r.DestinationPort} {
 		if ports == "" {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"regexp"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -84,10 +85,16 @@ func (v *validation) options() {
 		}
 		v.refuse(path.Root("options").AtName(o.name), "is for "+o.places())
 	}
+	if limit, _ := optionValue(v.model, "log_rate_limit").(types.String); limit.ValueString() != "" && !rateLimitForm.MatchString(limit.ValueString()) {
+		v.refuse(path.Root("options").AtName("log_rate_limit"), `is written as "enable=1,rate=2/second,burst=5"`)
+	}
 	if len(v.model.Spoofing.Elements()) > 0 && optionValue(v.model, "mac_filter").Equal(types.BoolValue(false)) {
 		v.refuse(path.Root("spoof_protection"), "needs the MAC filter, which options.mac_filter turns off")
 	}
 }
+
+// rateLimitForm is the property string of the log's rate limit.
+var rateLimitForm = regexp.MustCompile(`^(((enable=)?(?i:[01]|on|off|yes|no|true|false)|rate=[1-9][0-9]*/(second|minute|hour|day)|burst=[0-9]+)(,|$))+$`)
 
 // optionValue is the value of an option.
 func optionValue(m model, name string) attr.Value {

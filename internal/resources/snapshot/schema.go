@@ -54,6 +54,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			},
 			"uid": schema.StringAttribute{
 				Optional: true, Computed: true, PlanModifiers: []planmodifier.String{stringplanmodifier.UseStateForUnknown()},
+				Validators:          []validator.String{stringvalidator.LengthAtLeast(1)},
 				MarkdownDescription: "The guest's `uid`. Given, it keeps the snapshot from being made of another guest that has got the id. A change takes the snapshot again.",
 			},
 			"name": schema.StringAttribute{
