@@ -33,7 +33,7 @@ var table = &settings.Group{
 		guests.Description("container"),
 		guests.Tags("container"), guests.OnBoot("container"), guests.Protection("the container and its volumes, a reinstallation included"),
 		{
-			Name: "timezone", Key: "timezone", Place: settings.Whole{}, Form: settings.Text{},
+			Name: "timezone", Key: "timezone", Place: settings.Whole{}, Form: settings.Text{Formats: []settings.Format{timeZone}},
 			Doc: "The time zone, such as `Europe/Paris`, or `host` for the node's. The template's own unless set.",
 		},
 		{
@@ -122,11 +122,23 @@ var featuresGroup = &settings.Group{
 		feature("mknod", isOn, "Whether device nodes may be made, in an unprivileged container."),
 		feature("force_rw_sys", isOn, "Whether /sys is writable in an unprivileged container."),
 		{
-			Name: "mount", Key: "features", Place: settings.Prop{Name: "mount"}, Form: settings.TextSet{Spelling: settings.SemicolonList}, Root: settings.Always,
+			Name: "mount", Key: "features", Place: settings.Prop{Name: "mount"}, Form: settings.TextSet{Spelling: settings.SemicolonList.As(settings.OneLine, fileSystem)}, Root: settings.Always,
 			Doc: "The file systems that may be mounted inside, such as `nfs` and `cifs`.",
 		},
 	},
 }
+
+// What PVE demands of a container's texts.
+var (
+	timeZone      = settings.Matching(`host|[A-Z][\w+/-]+`, `"host" or a time zone such as "Europe/Berlin"`)
+	fileSystem    = settings.Matching(`\w+`, `a set of file systems such as "nfs"`)
+	nameServer    = settings.Matching(`[0-9A-Fa-f]*[.:][0-9A-Fa-f.:]+(%[\w.-]+)?`, "a list of IP addresses")
+	searchDomains = settings.Matching(`[ ,;]*([A-Za-z0-9]([A-Za-z0-9.-]*[A-Za-z0-9])?[ ,;]*)+`, "DNS names, with spaces between them")
+	mountOption   = settings.Matching(`discard|lazytime|noatime|nodev|noexec|nosuid`, "a set of discard, lazytime, noatime, nodev, noexec and nosuid")
+	idMap         = settings.Matching(`passthrough|[ug]:\d+:\d+:[1-9]\d*(;[ug]:\d+:\d+:[1-9]\d*)*`, `"passthrough" or ranges such as "u:1000:1000:1;g:1000:1000:1"`)
+	devicePath    = settings.Matching(`/dev/.+`, "a path below /dev/")
+	deviceMode    = settings.Matching(`0[0-7]{3}`, `four octal digits such as "0660"`)
+)
 
 func feature(name string, root func(string) bool, doc string) settings.Setting {
 	return settings.Setting{
@@ -144,11 +156,11 @@ var dnsGroup = &settings.Group{
 	Name: "dns", Doc: "The resolver. PVE takes the node's own where nothing is set.",
 	Settings: []settings.Setting{
 		{
-			Name: "servers", Key: "nameserver", Place: settings.Whole{}, Form: settings.TextList{Spelling: settings.BlankList},
+			Name: "servers", Key: "nameserver", Place: settings.Whole{}, Form: settings.TextList{Spelling: settings.BlankList.As(settings.Plain, nameServer)},
 			Doc: "The name servers' addresses.",
 		},
 		{
-			Name: "domain", Key: "searchdomain", Place: settings.Whole{}, Form: settings.Text{}, Doc: "The search domain.",
+			Name: "domain", Key: "searchdomain", Place: settings.Whole{}, Form: settings.Text{Stored: settings.OneLine, Formats: []settings.Format{searchDomains}}, Doc: "The search domain.",
 		},
 	},
 }

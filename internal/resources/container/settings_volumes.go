@@ -108,11 +108,11 @@ var volumeSettings = []settings.Setting{
 		Doc: "Whether the volume is to be found on all nodes although its storage is not shared. PVE's default is `false`.",
 	},
 	{
-		Name: "mount_options", Place: settings.Prop{Name: "mountoptions"}, Form: settings.TextSet{Spelling: settings.SemicolonList},
+		Name: "mount_options", Place: settings.Prop{Name: "mountoptions"}, Form: settings.TextSet{Spelling: settings.SemicolonList.As(settings.OneLine, mountOption)},
 		Doc: "Options of the mount: `discard`, `lazytime`, `noatime`, `nodev`, `noexec`, `nosuid`.",
 	},
 	{
-		Name: "id_map", Place: settings.Prop{Name: "idmap"}, Form: settings.Text{}, Since: "9.1",
+		Name: "id_map", Place: settings.Prop{Name: "idmap"}, Form: settings.Text{Formats: []settings.Format{idMap}}, Since: "9.1",
 		Doc: "How ids inside map to ids of the volume: `passthrough`, or entries such as `u:0:100000:65536`, from PVE 9.1 on.",
 	},
 }
@@ -122,11 +122,11 @@ var deviceGroup = &settings.Group{
 	Doc: "Devices of the node, by slot (`dev0` …). PVE takes them from root@pam alone, signed in with its password.",
 	Settings: []settings.Setting{
 		{
-			Name: "path", Source: settings.Required, Place: settings.Prop{Name: "path", Bare: true}, Form: settings.Text{Stored: rawLine}, Root: settings.Always,
+			Name: "path", Source: settings.Required, Place: settings.Prop{Name: "path", Bare: true}, Form: settings.Text{Stored: rawLine, Formats: []settings.Format{devicePath}}, Root: settings.Always,
 			Doc: "The device on the node, such as `/dev/dri/renderD128`.",
 		},
 		{
-			Name: "mode", Place: settings.Prop{Name: "mode"}, Form: settings.Text{}, Root: settings.Always, Doc: "Its access mode inside, such as `0660`.",
+			Name: "mode", Place: settings.Prop{Name: "mode"}, Form: settings.Text{Formats: []settings.Format{deviceMode}}, Root: settings.Always, Doc: "Its access mode inside, such as `0660`.",
 		},
 		{
 			Name: "uid", Place: settings.Prop{Name: "uid"}, Form: settings.Integer{}, Root: settings.Always, Doc: "Its owner inside.",
