@@ -56,7 +56,7 @@ var (
 					{Name: "port", Key: "vxlan-port", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 65535}, Absent: types.Int64Value(4789), Doc: "The tunnels' port. The default is 4789."},
 				}},
 				{Name: "evpn", Doc: "Routed tunnels between nodes.", Settings: []settings.Setting{
-					required("controller", "controller", "The `proxmox_sdn_controller`."),
+					checked(required("controller", "controller", "The `proxmox_sdn_controller`."), settings.Matching(`[a-zA-Z][\w-]+`, "the name of an SDN controller")),
 					{Name: "vrf_vxlan", Key: "vrf-vxlan", Place: settings.Whole{}, Source: settings.Required, Form: settings.Integer{Least: 1, Most: 16777215}, Doc: "The VXLAN id of the routing between the zone's networks."},
 					{Name: "exit_nodes", Key: "exitnodes", Place: settings.Whole{}, Form: nodeNames, Doc: "The nodes through which the zone reaches the world."},
 					checked(text("primary_exit_node", "exitnodes-primary", "The one of them that is used while it is there."), nodeName),
