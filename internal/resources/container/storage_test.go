@@ -106,12 +106,12 @@ func TestGrowthAfterAZFSRollbackOnPVE8(t *testing.T) {
 	lab := place(t, "8.4")
 	guest := lab.Manage(t, "proxmox_container")
 	with := func(size float64) object {
-		return placed(object{"node": "pve1", "power": "stopped", "root_volume": object{"storage": "local-zfs", "size_gib": size}})
+		return placed(object{"node": "pve1", "reboot": "auto", "root_volume": object{"storage": "local-zfs", "size_gib": size}})
 	}
 	apply(t, guest, with(1))
 	do(t, lab, "POST", guestPath+"/snapshot", "snapname", "small")
 	apply(t, guest, with(2))
-	do(t, lab, "POST", guestPath+"/snapshot/small/rollback")
+	do(t, lab, "POST", guestPath+"/snapshot/small/rollback", "start", "1")
 	refresh(t, lab, guest)
 	guest.State.At(t, "root_volume").Want(t, object{"size_gib": 1.0})
 	apply(t, guest, with(2))
