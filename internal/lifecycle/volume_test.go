@@ -1,0 +1,161 @@
+package lifecycle
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/pvelab"
+)
+
+// asRoot makes a call in the lab, with parameters given as name and value in turn.
+func asRoot(t *testing.T, lab *pvelab.Lab, method, path string, pairs ...string) any {
+	t.Helper()
+	params := map[string]string{}
+	for pair := range slices.Chunk(pairs, 2) {
+		params[pair[0]] = pair[1]
+	}
+	data, err := lab.Do(method, path, params)
+	pvetest.NoError(t, err)
+	return data
+}
+
+var dataVolume = VolumeSpec{Name: "data", Node: "pve1", Storage: "local-lvm", Format: "raw", Size: 1 << 30}
+
+func volumeIn(t *testing.T, c *proxmox.Client, s VolumeSpec) HeldVolume {
+	t.Helper()
+	v, _, err := CreateVolume(t.Context(), c, s)
+	pvetest.NoError(t, err)
+	return v
+}
+
+// userOfVolume creates a managed VM that has a volume attached.
+func userOfVolume(t *testing.T, lab *pvelab.Lab, vmid int, v HeldVolume) {
+	t.Helper()
+	asRoot(t, lab, "POST", "/nodes/pve1/qemu", "vmid", fmt.Sprint(vmid), "scsi1", v.ID(), "description", codec.Marker{UID: codec.NewUID(), VMID: vmid}.String())
+}
+
+func wantInUse(t *testing.T, err error, words string) {
+	t.Helper()
+	var inUse *VolumeInUseError
+	if !errors.As(err, &inUse) || !strings.Contains(err.Error(), words) {
+		t.Errorf("got %v, want a volume in use by %s", err, words)
+	}
+}
+
+func TestSecondUserOfAVolumeIsRefusedAfterARace(t *testing.T) {
+	t.Parallel()
+	lab := startLab(t, "9.2")
+	c := labClient(t, lab)
+	v := volumeIn(t, c, dataVolume)
+	pvetest.NoError(t, CheckVolumeFree(t.Context(), c, v, 0))
+	userOfVolume(t, lab, 20001, v)
+	userOfVolume(t, lab, 20002, v)
+	pvetest.NoError(t, NoteVolumeUser(t.Context(), c, v.ID(), 20001))
+	wantInUse(t, NoteVolumeUser(t.Context(), c, v.ID(), 20002), "VM 20001")
+
+	asRoot(t, lab, "DELETE", "/nodes/pve1/qemu/20001")
+	pvetest.NoError(t, NoteVolumeUser(t.Context(), c, v.ID(), 20002))
+	asRoot(t, lab, "POST", "/nodes/pve1/qemu/20000/status/start")
+	wantInUse(t, CheckVolumeFree(t.Context(), labClient(t, lab), v, 20002), "its holder, which must not run")
+	for _, volid := range []string{"local:iso/a.iso", "local-lvm:vm-100-disk-0", "local-lvm:vm-20002-disk-0", "local-lvm:vm-20007-disk-0"} {
+		if _, err := LookUpVolume(t.Context(), c, volid); err == nil {
+			t.Errorf("%s passes for a managed volume", volid)
+		}
+	}
+}
+
+func TestVolumeGrowsThroughItsUser(t *testing.T) {
+	t.Parallel()
+	lab := startLab(t, "9.2")
+	c := labClient(t, lab)
+	v := volumeIn(t, c, dataVolume)
+	pvetest.NoError(t, GrowVolume(t.Context(), c, v, 2<<30))
+	userOfVolume(t, lab, 20001, v)
+	c = labClient(t, lab)
+	pvetest.NoError(t, GrowVolume(t.Context(), c, v, 3<<30))
+	for vmid, slot := range map[int]string{20000: "scsi0", 20001: "scsi1"} {
+		config, err := c.VMs.Pending(t.Context(), "pve1", vmid)
+		pvetest.NoError(t, err)
+		if !strings.Contains(config.Get(slot), "size=3G") {
+			t.Errorf("VM %d has %s", vmid, config.Get(slot))
+		}
+	}
+
+	asRoot(t, lab, "POST", "/nodes/pve1/qemu/20001/snapshot", "snapname", "old")
+	asRoot(t, lab, "PUT", "/nodes/pve1/qemu/20001/config", "delete", "scsi1")
+	asRoot(t, lab, "POST", "/nodes/pve1/lxc", "vmid", "100", "ostemplate", pvetest.OldTemplate, "rootfs", "local-lvm:1", "mp0", v.ID()+",mp=/data")
+	err := DeleteVolume(t.Context(), labClient(t, lab), v)
+	wantInUse(t, err, "snapshot old")
+	wantInUse(t, err, "container 100")
+}
+
+func TestWhichHoldersAreTakenOver(t *testing.T) {
+	t.Parallel()
+	larger := dataVolume
+	larger.Size = 2 << 30
+	for name, test := range map[string]struct {
+		unfinished bool
+		age        time.Duration
+		spec       VolumeSpec
+		holders    int
+		takenOver  bool
+	}{
+		"unfinished":               {unfinished: true, age: 2 * takeOverAge, spec: dataVolume, holders: 1, takenOver: true},
+		"unfinished, another size": {unfinished: true, spec: larger, holders: 1},
+		"finished":                 {spec: dataVolume, holders: 1, takenOver: true},
+		"finished, another size":   {spec: larger, holders: 2},
+		"finished long ago":        {age: 2 * takeOverAge, spec: dataVolume, holders: 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			lab := startLab(t, "9.2")
+			lab.Clock().Skew(-test.age)
+			if test.unfinished {
+				_, err := lab.Faults().Add(pvelab.Fault{Method: http.MethodPut, Path: "/nodes/pve1/qemu/20000/config", Status: http.StatusInternalServerError, Text: "not now"})
+				pvetest.NoError(t, err)
+			}
+			if _, _, err := CreateVolume(t.Context(), labClient(t, lab), dataVolume); (err != nil) != test.unfinished {
+				t.Fatalf("the first run ends with %v", err)
+			}
+			lab.Clock().Skew(0)
+			data, c := lab.Contents(20000)["scsi0"], labClient(t, lab)
+			v := volumeIn(t, c, test.spec)
+			if same := lab.Contents(v.Holder.VMID)["scsi0"] == data; same != test.takenOver || len(remaining(t, c)) != test.holders {
+				t.Errorf("taken over: %t; there are %v", same, remaining(t, c))
+			}
+		})
+	}
+}
+
+func TestHolderOfTwoVolumesGoesWithTheLast(t *testing.T) {
+	t.Parallel()
+	lab := startLab(t, "8.4")
+	c := labClient(t, lab)
+	asRoot(t, lab, "POST", "/nodes/pve1/qemu", "vmid", "20000", "onboot", "1", "scsi0", "local-lvm:1", "scsi1", "local-lvm:1")
+	config, err := c.VMs.Pending(t.Context(), "pve1", 20000)
+	pvetest.NoError(t, err)
+	volumes := OwnDisks(config)
+	for i := range volumes {
+		v := &volumes[i]
+		v.Name, v.Holder.UID = v.Slot, codec.NewUID()
+		v.Holder.UID, err = AdoptVolume(t.Context(), c, *v)
+		pvetest.NoError(t, err)
+		pvetest.NoError(t, SecureVolume(t.Context(), c, *v, v.Name))
+	}
+	pvetest.NoError(t, DeleteVolume(t.Context(), c, volumes[0]))
+	if left, err := LookUpVolume(t.Context(), c, volumes[1].ID()); err != nil || !left.Secured || lab.Contents(20000)["scsi0"] != "" {
+		t.Errorf("the holder has %v, and the other volume is %+v: %v", lab.Contents(20000), left, err)
+	}
+	pvetest.NoError(t, DeleteVolume(t.Context(), c, volumes[1]))
+	if guests := remaining(t, c); len(guests) != 0 {
+		t.Errorf("left are %v", guests)
+	}
+}
