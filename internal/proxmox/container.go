@@ -53,15 +53,6 @@ func (s *ContainerService) Create(ctx context.Context, r CreateRequest) (codec.U
 	return s.c.startTask(ctx, http.MethodPost, at("nodes", r.Node, string(KindContainer)), params)
 }
 
-// Move is [ContainerService.Reassign] behind the volume gate.
-func (s *ContainerService) Move(ctx context.Context, from *Owned, slot string, to *Owned, target string) (codec.UPID, error) {
-	volume, err := s.c.Gate.OwnVolume(ctx, from, slot)
-	if err != nil {
-		return codec.UPID{}, err
-	}
-	return s.Reassign(ctx, volume, to, target)
-}
-
 // Reassign hands a volume of a stopped container to another one of the same node,
 // under a slot that is free there. It spends both permissions, whose digests PVE
 // checks. The volume keeps its data and its options, and gets another name.

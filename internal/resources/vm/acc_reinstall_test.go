@@ -1,0 +1,128 @@
+package vm_test
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/proxy"
+	"terraform-provider-proxmox/pvelab"
+)
+
+// TestAccVM_killedInReinstall kills the provider after each changing call of a reinstall.
+func TestAccVM_killedInReinstall(t *testing.T) {
+	acctest.Long(t, "reinstalls a VM for every change that a reinstall makes")
+	target := acctest.New(t, pvelab.Options{Speed: fast})
+	facts := target.Facts(t)
+	generation := func(n int) string {
+		return plain(target, "acc-reinstall", fmt.Sprintf(`
+  disks     = { %s = { size_gib = 40 }, scsi5 = { size_gib = 1 } }
+  stop      = { shutdown_timeout = "0s" }
+  reinstall = { keep = ["scsi5"], trigger = "%d" }
+`, facts.BootDisk, n))
+	}
+	workspace, vm := applied(t, target, generation(0))
+	vmid := vmidOf(vm)
+	read := func(params byhand.Params) map[string]string {
+		t.Helper()
+		var config map[string]any
+		acctest.Must(t, target.Hand.Call(t.Context(), http.MethodGet, fmt.Sprintf("/nodes/%s/qemu/%d/config", target.Node, vmid), params, &config))
+		texts := map[string]string{}
+		for key, value := range config {
+			texts[key] = fmt.Sprint(value)
+		}
+		return texts
+	}
+	first, volumeCount := read(nil), len(volumes(t, target))
+
+	kills := 0
+	for more := true; more; kills++ {
+		before := read(nil)
+		acctest.Must(t, workspace.Write(generation(kills+1)))
+		more = killedAt(t, target, workspace, proxy.Fault{Changes: true, Skip: kills}, "apply", "-auto-approve")
+		killed := read(byhand.Params{"current": 1})
+		if system := volumeIn(killed[facts.BootDisk]); volumes(t, target)[system] == 0 || killed["boot"] != first["boot"] {
+			t.Errorf("call %d: the VM boots %s from %q", kills, killed["boot"], system)
+		}
+
+		acctest.MustRun(t, workspace, "apply", "-auto-approve")
+		after := read(nil)
+		if !slices.Equal(slices.Sorted(maps.Keys(after)), slices.Sorted(maps.Keys(first))) || after["scsi5"] != first["scsi5"] ||
+			after["description"] != first["description"] || !strings.HasSuffix(after[facts.BootDisk], "size=40G") || len(volumes(t, target)) != volumeCount {
+			t.Errorf("call %d: the VM is %v with the volumes %v", kills, after, volumes(t, target))
+		}
+		// Killed after the last call, it is reinstalled once more, and gets the first name back.
+		if finished := killed["description"] == first["description"]; !finished && after[facts.BootDisk] == before[facts.BootDisk] {
+			t.Errorf("call %d: the VM kept its system disk", kills)
+		}
+		if status, err := target.Hand.Status(t.Context(), vmid); err != nil || status != "running" {
+			t.Errorf("call %d: the VM is %s (%v)", kills, status, err)
+		}
+	}
+	if kills-1 != 6 {
+		t.Errorf("it was killed at %d calls, want 6: copy, stop, swap, resize, start, delete", kills-1)
+	}
+	acctest.EmptyPlan(t, workspace)
+	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
+	accounted(t, target)
+}
+
+// TestAccTemplate_clonesFollow replaces a template in each way. One plan shows its clones replaced or
+// reinstalled, and the plan after the apply is empty.
+func TestAccTemplate_clonesFollow(t *testing.T) {
+	target := acctest.OnlyLab(t, "needs a range of ids for templates", pvelab.Options{Speed: fast})
+	workspace := target.Workspace(t)
+	workspace.Setenv("PROXMOX_TEMPLATE_RANGE", "9100-9109")
+	write := func(size int, createFirst bool) {
+		acctest.Must(t, workspace.Write(target.Provider("")+fmt.Sprintf(`
+resource "proxmox_template" "base" {
+  name    = "base"
+  node    = "pve1"
+  storage = "shared-nfs"
+  disks   = { scsi0 = { size_gib = %d } }
+  lifecycle { create_before_destroy = %t }
+}
+resource "proxmox_vm" "linked" {
+  name         = "linked"
+  template     = proxmox_template.base.vmid
+  linked_clone = true
+  power        = "stopped"
+}
+resource "proxmox_vm" "kept" {
+  name      = "kept"
+  template  = proxmox_template.base.vmid
+  power     = "stopped"
+  reinstall = {}
+}
+`, size, createFirst)))
+	}
+	write(1, false)
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	kept := target.One(t, "kept").VMID
+	for round, step := range []struct {
+		size        int
+		createFirst bool
+		args        []string
+	}{{2, false, nil}, {2, false, []string{"-replace=proxmox_template.base"}}, {3, true, nil}} {
+		write(step.size, step.createFirst)
+		plan := acctest.MustRun(t, workspace, append([]string{"plan", "-out=next.plan"}, step.args...)...)
+		said(t, plan, "proxmox_vm.linked must be replaced", "proxmox_vm.kept will be updated in-place", "may be reinstalled", "has linked clones", `"linked" on pve1`)
+		acctest.MustRun(t, workspace, "apply", "next.plan")
+		if template := target.One(t, "base").VMID; template != 9101+round {
+			t.Errorf("round %d: the template has the id %d", round, template)
+		}
+		for _, name := range []string{"linked", "kept"} {
+			config, err := target.Hand.Config(t.Context(), target.One(t, name).VMID)
+			if want := fmt.Sprintf("size=%dG", step.size); err != nil || !strings.HasSuffix(config["scsi0"], want) || target.One(t, "kept").VMID != kept {
+				t.Errorf("round %d: %s has %s (%v), want %s", round, name, config["scsi0"], err, want)
+			}
+		}
+		acctest.EmptyPlan(t, workspace)
+	}
+	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
+}

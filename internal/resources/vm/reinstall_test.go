@@ -1,0 +1,226 @@
+package vm_test
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/pvelab"
+)
+
+// reinstallable is a running VM with a system disk, a kept disk and a scratch disk.
+func reinstallable(template any, trigger any, more block) block {
+	return config(merged(block{
+		"template": template, "power": nil, "node": "pve1", "storage": "local-lvm", "reinstall": block{"keep": []any{"scsi1"}, "trigger": trigger},
+		"disks": block{"scsi0": block{"size_gib": 20, "ssd": true}, "scsi1": block{"size_gib": 1}, "scsi2": block{"size_gib": 2}},
+	}, more))
+}
+
+// volumesOfVM are the ids of the volumes that VM 20000 owns on a storage of pve1, sorted.
+func (d *device) volumesOfVM(t *testing.T, storage string) []string {
+	t.Helper()
+	var listed []struct {
+		VolID string `json:"volid"`
+	}
+	protocol.Must(t, d.lab.Hand.Call(t.Context(), http.MethodGet, "/nodes/pve1/storage/"+storage+"/content", byhand.Params{"vmid": 20000, "content": "images"}, &listed))
+	var ids []string
+	for _, each := range listed {
+		ids = append(ids, each.VolID)
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+func volumeIn(drive string) string {
+	volid, _, _ := strings.Cut(drive, ",")
+	return volid
+}
+
+// wantReinstalled checks a VM against its configuration before the reinstall.
+func (d *device) wantReinstalled(t *testing.T, before map[string]string, status string) {
+	t.Helper()
+	after := d.real(t)
+	var attached []string
+	for _, key := range slices.Sorted(maps.Keys(after)) {
+		if strings.Contains(after[key], ":vm-20000-") {
+			attached = append(attached, volumeIn(after[key]))
+		}
+		if replaced := key == "scsi0" || key == "scsi2"; key != "digest" && (after[key] != before[key]) != replaced {
+			t.Errorf("%s was %q, and is %q", key, before[key], after[key])
+		}
+	}
+	storage, _, _ := strings.Cut(after["scsi0"], ":")
+	if slices.Sort(attached); !slices.Equal(d.volumesOfVM(t, storage), attached) {
+		t.Errorf("the storage has %v, the VM %v", d.volumesOfVM(t, storage), attached)
+	}
+	if !strings.HasSuffix(after["scsi0"], "size=20G,ssd=1") || !strings.HasSuffix(after["scsi2"], "size=2G") {
+		t.Errorf("the new disks are %s and %s", after["scsi0"], after["scsi2"])
+	}
+	if now, err := d.lab.Hand.Status(t.Context(), 20000); err != nil || now != status || d.State["status"] != status {
+		t.Errorf("the VM is %s (%v), in the state %v, want %s", now, err, d.State["status"], status)
+	}
+}
+
+func TestReinstallFromAnotherTemplate(t *testing.T) {
+	t.Parallel()
+	labtest.EachVersion(t, func(t *testing.T, version string) {
+		d := newDevice(t, version)
+		around := block{"storage": "local-zfs", "ha": block{}, "replication": block{"pve2": block{}}, "wait_for": "cloud-init"}
+		d.apply(t, reinstallable(9000, nil, around))
+		before, uid := d.real(t), d.State["uid"]
+
+		plan, diagnostics := d.Plan(t, reinstallable(9001, nil, around))
+		diagnostics.Single(t, "VM 20000 is reinstalled", "scsi0: replaced by a copy of local-lvm:base-9001-disk-0", "scsi1: kept", "scsi2: replaced by an empty disk")
+		plan.After.Want(t, block{"reinstallation": block{"scsi0": "replaced", "scsi1": "kept", "scsi2": "replaced"}, "uid": uid})
+		if diagnostics := plan.Apply(t); len(diagnostics) != 0 || len(plan.Replace) != 0 {
+			t.Fatalf("it replaces for %v: %s", plan.Replace, diagnostics)
+		}
+		d.wantReinstalled(t, before, "running")
+		d.WantEmpty(t, reinstallable(9001, nil, around))
+		d.State.At(t, "ha")
+		d.State.At(t, "replication", "pve2")
+	})
+}
+
+func TestReinstallByTriggerKeepsAStoppedVMStopped(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	d.apply(t, reinstallable(9000, "1", block{"reinstall": nil}))
+	before := d.real(t)
+	d.apply(t, reinstallable(9000, "1", nil))
+	d.has(t, map[string]string{"scsi0": before["scsi0"]})
+
+	plan, _ := d.Plan(t, reinstallable(9000, "2", nil))
+	protocol.Must(t, d.lab.Hand.Power(t.Context(), 20000, "stop")) // As a fence does, after the plan.
+	if diagnostics := plan.Apply(t); len(diagnostics) != 0 {
+		t.Fatal(diagnostics)
+	}
+	d.wantReinstalled(t, before, "stopped")
+	d.WantEmpty(t, reinstallable(9000, "2", nil))
+}
+
+func TestReinstallFromAnotherImage(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	from := func(image string, cores int) block {
+		return reinstallable(nil, nil, block{"cpu": block{"cores": cores}, "disks": block{
+			"scsi0": block{"size_gib": 20, "ssd": true, "import_from": image}, "scsi1": block{"size_gib": 1}, "scsi2": block{"size_gib": 2},
+		}})
+	}
+	d.apply(t, from(cloudImage, 1))
+	before := d.real(t)
+	d.Apply(t, from(unmanagedDisk(t, d, 100, "shared-nfs"), 2)).Single(t, "VM 20000 is reinstalled")
+	before["cores"] = "2"
+	d.wantReinstalled(t, before, "running")
+	d.State.Want(t, block{"reboot_required": []any{}})
+}
+
+func TestReinstallLeavesOtherDisksAlone(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	d.apply(t, reinstallable(9000, "1", nil))
+	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"scsi3": unmanagedDisk(t, d, 100, "shared-nfs"), "scsi4": "local-lvm:1"}))
+	before := d.real(t)
+	d.Refresh(t)
+	d.Apply(t, reinstallable(9000, "2", nil)).Single(t, "scsi3: kept", "scsi4: kept")
+	d.wantReinstalled(t, before, "running")
+}
+
+func TestReinstallWithUnknownSource(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	d.apply(t, reinstallable(9000, "1", nil))
+	for _, unknown := range []block{reinstallable(protocol.Unknown, "1", nil), reinstallable(9000, protocol.Unknown, nil)} {
+		plan, diagnostics := d.Plan(t, unknown)
+		diagnostics.Single(t, "VM 20000 may be reinstalled", "scsi0: replaced", "scsi1: kept")
+		if len(plan.Replace) != 0 {
+			t.Errorf("it is replaced for %v", plan.Replace)
+		}
+		d.KeepsPromise(t, unknown, reinstallable(9000, "1", nil))
+	}
+	d.KeepsPromise(t, reinstallable(protocol.Unknown, "1", nil), reinstallable(9001, "1", nil))
+}
+
+func TestReinstallIsRejectedInThePlan(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	d.apply(t, reinstallable(9000, "1", block{"power": "stopped"}))
+	keep := func(slot string) block { return block{"reinstall": block{"keep": []any{slot}, "trigger": "2"}} }
+	d.refused(t, reinstallable(9000, "2", keep("scsi0")), "its system disk scsi0 is in keep")
+	d.refused(t, reinstallable(9000, "2", keep("scsi7")), "there is no disk scsi7 to keep")
+	d.refused(t, reinstallable(9000, "2", block{"node": "pve2"}), "template 9000 is on node pve1, not on pve2")
+	d.refused(t, reinstallable(9000, "2", block{"disks": block{"scsi0": block{"size_gib": 1}}}), "scsi0 is larger than configured")
+	d.refused(t, reinstallable(9099, "1", nil), "there is no guest 9099")
+
+	plan, _ := d.Plan(t, reinstallable(9000, "2", nil))
+	before := d.volumesOfVM(t, "local-lvm")
+	d.snapshot(t, "s1")
+	d.refused(t, reinstallable(9000, "2", nil), "it has snapshots", "s1")
+	plan.Apply(t).Errors().Says(t, "its snapshots refer to the old disks")
+	if after := d.volumesOfVM(t, "local-lvm"); !slices.Equal(before, after) {
+		t.Errorf("the volumes were %v, and are %v", before, after)
+	}
+	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"protection": 1}))
+	d.Refresh(t)
+	d.refused(t, reinstallable(9000, "2", nil), "it is protected")
+}
+
+// TestReinstallResumes ends a reinstall at each of its changing calls, and goes on with the same
+// configuration, with the one before, or with a third one.
+func TestReinstallResumes(t *testing.T) {
+	t.Parallel()
+	const vm = "/nodes/pve1/qemu/20000"
+	for step, fault := range map[string]pvelab.Fault{
+		"shutdown": {Method: http.MethodPost, Path: vm + "/status/shutdown"},
+		"swap":     {Method: http.MethodPut, Path: vm + "/config"},
+		"resize":   {Method: http.MethodPut, Path: vm + "/resize"},
+		"start":    {Method: http.MethodPost, Path: vm + "/status/start"},
+	} {
+		for _, next := range []string{"1", "2", "3"} {
+			t.Run(fmt.Sprint(step, " then ", next), func(t *testing.T) {
+				t.Parallel()
+				d := newDevice(t, "9.2")
+				d.apply(t, reinstallable(9000, "1", nil))
+				before := d.real(t)
+				fault.Status, fault.Text = http.StatusBadRequest, "injected"
+				fix := d.lab.Spoil(t, fault)
+				d.Apply(t, reinstallable(9000, "2", nil)).Errors().Says(t, "injected")
+				fix()
+				d.LosePrivate()
+				d.Refresh(t)
+				if errors := d.Apply(t, reinstallable(9000, next, nil)).Errors(); len(errors) != 0 {
+					t.Fatal(errors)
+				}
+				d.WantEmpty(t, reinstallable(9000, next, nil))
+				if swapped := step == "resize" || step == "start"; next != "1" || swapped {
+					d.wantReinstalled(t, before, "running")
+					return
+				}
+				after := d.real(t)
+				if after["digest"] = before["digest"]; !maps.Equal(before, after) || len(d.volumesOfVM(t, "local-lvm")) != 4 || d.State["status"] != "running" {
+					t.Errorf("the VM is %v with %v and the volumes %v", d.State["status"], after, d.volumesOfVM(t, "local-lvm"))
+				}
+			})
+		}
+	}
+}
+
+func TestReinstallWhoseCopyFails(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	d.apply(t, reinstallable(9000, "1", nil))
+	before := d.real(t)
+	id, err := d.lab.Faults().AddTask(pvelab.TaskFault{Type: "qmconfig", Exit: "no space left"})
+	protocol.Must(t, err)
+	d.Apply(t, reinstallable(9000, "2", nil)).Errors().Says(t, "create the new disks", "no space left")
+	d.lab.Faults().Remove(id)
+	d.has(t, map[string]string{"scsi0": before["scsi0"], "description": before["description"], "sata5": ""})
+	d.WantEmpty(t, reinstallable(9000, "1", nil))
+	d.State.Want(t, block{"status": "running"})
+}
