@@ -1,0 +1,83 @@
+# Rolls a new image out to two kinds of VMs in one apply:
+#
+# - web servers are reinstalled in place, and keep their VMID, MAC address, firewall and data disk;
+# - the database server is replaced, and finds its data on a volume that outlives it.
+#
+# The provider needs vmid_range and a default node, or PROXMOX_VMID_RANGE and PROXMOX_NODE.
+
+terraform {
+  required_providers {
+    proxmox = { source = "holdfast/proxmox" }
+  }
+}
+
+variable "image" {
+  description = "A cloud image with its checksum. Give each release a file name of its own."
+  type        = object({ url = string, checksum = string, file_name = string })
+}
+
+variable "storage" {
+  description = "The storages for images (content import) and for disks."
+  type        = object({ images = string, disks = string })
+}
+
+variable "web_servers" {
+  description = "The names of the web servers."
+  type        = set(string)
+}
+
+resource "proxmox_image" "os" {
+  storage   = var.storage.images
+  content   = "import"
+  url       = var.image.url
+  checksum  = var.image.checksum
+  file_name = var.image.file_name
+}
+
+resource "proxmox_vm" "web" {
+  for_each = var.web_servers
+
+  name    = each.key
+  storage = var.storage.disks
+  disks = {
+    scsi0 = { import_from = proxmox_image.os.volume_id, size_gib = 20 }
+    scsi1 = { size_gib = 10 }
+  }
+  network    = { net0 = { firewall = true } }
+  cloud_init = { interfaces = { net0 = { ipv4 = { method = "dhcp" } } } }
+
+  reinstall = { keep = ["scsi1"] }
+}
+
+resource "proxmox_firewall" "web" {
+  for_each = proxmox_vm.web
+
+  scope   = { vm = each.value.vmid }
+  options = { enabled = true, policy_in = "DROP" }
+  rules   = [{ direction = "in", action = "ACCEPT", macro = "HTTPS" }]
+}
+
+resource "proxmox_volume" "database" {
+  name     = "database"
+  storage  = var.storage.disks
+  size_gib = 50
+}
+
+resource "proxmox_vm" "database" {
+  name    = "database"
+  storage = var.storage.disks
+  disks = {
+    scsi0 = { import_from = proxmox_image.os.volume_id, size_gib = 20 }
+    scsi1 = { volume = proxmox_volume.database.volume_id }
+  }
+  network    = { net0 = {} }
+  cloud_init = { interfaces = { net0 = { ipv4 = { method = "dhcp" } } } }
+}
+
+output "vms" {
+  description = "What identifies each VM, and its disks."
+  value = {
+    for name, vm in merge(proxmox_vm.web, { database = proxmox_vm.database }) :
+    name => { uid = vm.uid, mac = vm.addresses.net0.mac, system = vm.devices.scsi0, data = vm.devices.scsi1 }
+  }
+}
