@@ -79,7 +79,7 @@ func (a *Allocator) Room(ctx context.Context) error {
 		return err
 	}
 	used, highest := a.use(found)
-	if highest >= a.c.options.VMIDRange.Last && (!a.c.ofTemplates || used == a.c.options.VMIDRange.Size()) {
+	if a.c.options.VMIDRange.above(highest) == 0 && (!a.c.ofTemplates || used == a.c.options.VMIDRange.Size()) {
 		return a.exhausted(found, used, highest)
 	}
 	return nil
@@ -95,7 +95,7 @@ func (a *Allocator) Skipped(ctx context.Context, vmid int) (skipped, left int, e
 	}
 	_, mark := a.use(found)
 	bounds := a.c.options.VMIDRange
-	return max(vmid-1-max(mark, bounds.First-1), 0), bounds.Last - vmid, nil
+	return max(bounds.above(mark)-bounds.above(vmid-1), 0), bounds.above(vmid), nil
 }
 
 // exhausted tells what stands at the end of the range: a guest, or an entry of the
@@ -186,12 +186,13 @@ func (a *Allocator) next(found Census) (int, error) {
 	used, mark := a.use(found)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	vmid := max(mark, a.mark, bounds.First-1) + 1
+	mark = max(mark, a.mark)
+	vmid := bounds.after(mark)
 	if vmid > bounds.Last && a.c.ofTemplates {
 		vmid = a.lowest(found)
 	}
 	if vmid > bounds.Last {
-		return 0, a.exhausted(found, used, vmid-1)
+		return 0, a.exhausted(found, used, mark)
 	}
 	a.hold(vmid)
 	return vmid, nil
@@ -199,9 +200,10 @@ func (a *Allocator) next(found Census) (int, error) {
 
 // lowest is the lowest id that is not in use, or the one above the range.
 func (a *Allocator) lowest(found Census) int {
-	vmid := a.c.options.VMIDRange.First
-	for a.busy[vmid] || a.refused[vmid] || a.c.options.VMIDRange.Contains(vmid) && found.has(vmid) {
-		vmid++
+	bounds := a.c.options.VMIDRange
+	vmid := bounds.after(0)
+	for vmid <= bounds.Last && (a.busy[vmid] || a.refused[vmid] || found.has(vmid)) {
+		vmid = bounds.after(vmid)
 	}
 	return vmid
 }

@@ -2,6 +2,7 @@ package proxmox
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox/wire"
@@ -46,7 +47,22 @@ type (
 
 // VMIDRange is an inclusive range of guest ids. Its zero value means that none
 // is configured.
-type VMIDRange struct{ First, Last int }
+type VMIDRange struct {
+	First, Last int
+	// Except are ids between the two that are outside the range, in ascending order.
+	Except []int
+}
+
+// NewVMIDRange returns a range without some ids. Those that are outside it anyway are ignored.
+func NewVMIDRange(first, last int, except []int) VMIDRange {
+	r := VMIDRange{First: first, Last: last}
+	for _, vmid := range slices.Compact(slices.Sorted(slices.Values(except))) {
+		if first <= vmid && vmid <= last {
+			r.Except = append(r.Except, vmid)
+		}
+	}
+	return r
+}
 
 // Limits bounds concurrency.
 type Limits struct {
@@ -60,12 +76,37 @@ type Limits struct {
 }
 
 // Configured reports whether a range was given at all.
-func (r VMIDRange) Configured() bool { return r != VMIDRange{} }
+func (r VMIDRange) Configured() bool { return r.First != 0 || r.Last != 0 }
 
 // Contains reports whether a guest id lies inside the range. No id lies inside
 // a range that is not configured.
 func (r VMIDRange) Contains(vmid int) bool {
-	return r.Configured() && r.First <= vmid && vmid <= r.Last
+	_, excepted := slices.BinarySearch(r.Except, vmid)
+	return r.Configured() && r.First <= vmid && vmid <= r.Last && !excepted
+}
+
+// after is the range's lowest id above vmid, or an id above the range.
+func (r VMIDRange) after(vmid int) int {
+	for vmid = max(vmid+1, r.First); vmid <= r.Last && !r.Contains(vmid); {
+		vmid++
+	}
+	return vmid
+}
+
+// above counts the range's ids above vmid.
+func (r VMIDRange) above(vmid int) int {
+	below, _ := slices.BinarySearch(r.Except, vmid+1)
+	return max(r.Last-max(vmid, r.First-1), 0) - len(r.Except[below:])
+}
+
+// firstShared is the lowest id that two ranges have in common, 0 for none.
+func (r VMIDRange) firstShared(other VMIDRange) int {
+	for vmid := max(r.First, other.First); vmid <= min(r.Last, other.Last); vmid++ {
+		if r.Contains(vmid) && other.Contains(vmid) {
+			return vmid
+		}
+	}
+	return 0
 }
 
 // Size is the number of ids in the range.
@@ -73,10 +114,23 @@ func (r VMIDRange) Size() int {
 	if !r.Configured() {
 		return 0
 	}
-	return r.Last - r.First + 1
+	return r.above(r.First - 1)
 }
 
-func (r VMIDRange) String() string { return fmt.Sprintf("%d-%d", r.First, r.Last) }
+// namedExceptions is how many excepted ids a message lists.
+const namedExceptions = 10
+
+func (r VMIDRange) String() string {
+	text := fmt.Sprintf("%d-%d", r.First, r.Last)
+	separator := " except "
+	for i, vmid := range r.Except {
+		if i == namedExceptions {
+			return fmt.Sprintf("%s and %d more", text, len(r.Except)-i)
+		}
+		text, separator = fmt.Sprint(text, separator, vmid), ", "
+	}
+	return text
+}
 
 // defaultRequests are as many as one node answers well.
 const defaultRequests = 16
@@ -96,8 +150,8 @@ func (o *Options) check(p *wire.Problems) {
 	}
 	o.VMIDRange.check("VMIDRange", p)
 	o.TemplateRange.check("TemplateRange", p)
-	if guests, templates := o.VMIDRange, o.TemplateRange; guests.Configured() && templates.First <= guests.Last && guests.First <= templates.Last {
-		p.Add("TemplateRange", fmt.Sprintf("has ids in common with the range of guests, %s", guests))
+	if shared := o.VMIDRange.firstShared(o.TemplateRange); shared != 0 {
+		p.Add("TemplateRange", fmt.Sprintf("has ids in common with the range of guests, %s, such as %d: move one, or list them in the other's except", o.VMIDRange, shared))
 	}
 }
 
@@ -108,5 +162,7 @@ func (r VMIDRange) check(field string, p *wire.Problems) {
 		p.Add(field, "PVE's guest ids lie between 100 and 999999999")
 	case r.First > r.Last:
 		p.Add(field, "the first id is above the last")
+	case r.Size() == 0:
+		p.Add(field, "except leaves no id")
 	}
 }

@@ -76,6 +76,8 @@ type Apply struct {
 	released bool
 	// around are the attributes of HA and replication that were written.
 	around map[string]attr.Value
+	// placements are those of the run; nil in an update.
+	placements *placements
 	// unread are settings that could not be read for the state.
 	unread error
 }
@@ -90,7 +92,7 @@ func (r *Resource) BeginCreate(ctx context.Context, req resource.CreateRequest, 
 	a := &Apply{
 		Kind: r.Kind, Client: client, Defaults: r.defaults(), Diags: diags, First: true,
 		Config: settings.Load(ctx, req.Config, diags), Plan: settings.Load(ctx, req.Plan, diags),
-		result: &resp.State, identity: resp.Identity, Private: resp.Private,
+		result: &resp.State, identity: resp.Identity, Private: resp.Private, placements: framework.PerRun[placements](r.Data),
 	}
 	a.action = fmt.Sprintf("create %s %q", r.Kind, a.Plan.Text(r.Kind.NameAttribute))
 	return a.within(a.Plan.Timeouts().Create(ctx, r.Data.Timeouts.Create))
@@ -166,7 +168,7 @@ const OnTimeoutFail = "fail"
 func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool {
 	bounded, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
-	err := work(bounded)
+	err := a.placed(bounded, work)
 	var waited *WaitError
 	var unwritten *lastWriteError
 	begun := a.First && a.Guest.VMID != 0

@@ -18,7 +18,7 @@ import (
 // stays there; elsewhere it is migrated back.
 func (d *Draft) planNode() {
 	config, state := d.Config.Values["node"], d.State.Values["node"]
-	d.Plan.Values["allowed_nodes"] = d.Config.Values["allowed_nodes"]
+	d.Plan.Values["allowed_nodes"], d.Plan.Values[placementName] = d.Config.Values["allowed_nodes"], d.Config.Values[placementName]
 	allowed := d.Config.List("allowed_nodes")
 	if settings.IsKnown(config) && len(allowed) > 0 && !slices.Contains(allowed, settings.TextOf(config)) {
 		d.Diags.AddAttributeError(settings.At("node"), "node is not one of allowed_nodes", fmt.Sprintf("Name it there too: the %s is made on it.", d.Kind))
@@ -26,7 +26,7 @@ func (d *Draft) planNode() {
 	switch {
 	case d.Creates() && !settings.IsNull(config):
 		d.Plan.Values["node"] = config
-	case d.Creates() && d.Defaults.Node != "" && (len(allowed) == 0 || slices.Contains(allowed, d.Defaults.Node)):
+	case d.Creates() && !spreads(d.Config) && d.Defaults.Node != "" && (len(allowed) == 0 || slices.Contains(allowed, d.Defaults.Node)):
 		d.Plan.Values["node"] = types.StringValue(d.Defaults.Node)
 	case d.Creates():
 		d.Plan.Values["node"] = types.StringUnknown()
@@ -77,7 +77,7 @@ func (d *Draft) planMigration() {
 // PlanAllowedNode plans one of the nodes that are allowed, for a new guest that is made from
 // nothing that is on a node already, where none is named.
 func (d *Draft) PlanAllowedNode() {
-	if allowed := d.Config.List("allowed_nodes"); d.Plan.Values["node"].IsUnknown() && settings.IsNull(d.Config.Values["node"]) && len(allowed) > 0 {
+	if allowed := d.Config.List("allowed_nodes"); d.Plan.Values["node"].IsUnknown() && settings.IsNull(d.Config.Values["node"]) && len(allowed) > 0 && !spreads(d.Config) {
 		d.Plan.Values["node"] = types.StringValue(slices.Min(allowed))
 	}
 }

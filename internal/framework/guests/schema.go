@@ -71,6 +71,7 @@ func Attributes(w Words) map[string]schema.Attribute {
 			MarkdownDescription: fmt.Sprintf("The nodes that the %s may be on. While it is on one of them, wherever HA or an operator has moved it, there is nothing to do; "+
 				"then `node` only says where it is made.", w.Kind),
 		},
+		placementName: placementAttribute(w.Kind),
 		"pool": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: []validator.String{framework.PoolName()},
 			MarkdownDescription: "The pool that the guest is in; the provider's default unless set. Another one moves it, running or not, " +

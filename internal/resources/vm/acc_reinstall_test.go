@@ -20,7 +20,8 @@ func TestAccVM_killedInReinstall(t *testing.T) {
 	target := acctest.New(t, pvelab.Options{Speed: fast})
 	facts := target.Facts(t)
 	generation := func(n int) string {
-		return plain(target, "acc-reinstall", fmt.Sprintf(`
+		return target.Provider() + vmBlock("test", target, "acc-reinstall", fmt.Sprintf(`
+  power     = "running"
   disks     = { %s = { size_gib = 40 }, scsi5 = { size_gib = 1 } }
   stop      = { shutdown_timeout = "0s" }
   reinstall = { keep = ["scsi5"], trigger = "%d" }
@@ -46,7 +47,7 @@ func TestAccVM_killedInReinstall(t *testing.T) {
 		acctest.Must(t, workspace.Write(generation(kills+1)))
 		more = killedAt(t, target, workspace, proxy.Fault{Changes: true, Skip: kills}, "apply", "-auto-approve")
 		killed := read(byhand.Params{"current": 1})
-		if system := volumeIn(killed[facts.BootDisk]); volumes(t, target)[system] == 0 || killed["boot"] != first["boot"] {
+		if system := volumeIn(killed[facts.BootDisk]); volumes(t, target)[target.Node+" "+system] == 0 || killed["boot"] != first["boot"] {
 			t.Errorf("call %d: the VM boots %s from %q", kills, killed["boot"], system)
 		}
 
@@ -113,8 +114,8 @@ resource "proxmox_vm" "kept" {
 		plan := acctest.MustRun(t, workspace, append([]string{"plan", "-out=next.plan"}, step.args...)...)
 		said(t, plan, "proxmox_vm.linked must be replaced", "proxmox_vm.kept will be updated in-place", "may be reinstalled", "has linked clones", `"linked" on pve1`)
 		acctest.MustRun(t, workspace, "apply", "next.plan")
-		if template := target.One(t, "base").VMID; template != 9101+round {
-			t.Errorf("round %d: the template has the id %d", round, template)
+		if template, err := target.Hand.Config(t.Context(), 9101+round); err != nil || template["name"] != "base" {
+			t.Errorf("round %d: the next id has %v (%v)", round, template, err)
 		}
 		for _, name := range []string{"linked", "kept"} {
 			config, err := target.Hand.Config(t.Context(), target.One(t, name).VMID)

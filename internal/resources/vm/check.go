@@ -34,6 +34,7 @@ func (d *vmDraft) checkSettings() {
 	}
 	d.checkHardware()
 	d.checkDrives()
+	d.checkCloudInitDrive()
 	d.CheckDescription("")
 	d.checkWait()
 	d.checkRemovals()

@@ -87,6 +87,7 @@ func (d *vmDraft) checkInherited(template *proxmox.GuestConfig) {
 	d.checkCompany(d.Has)
 	d.checkBootDisk(template)
 	d.checkTemplateDrives(template)
+	d.checkDriveSlot(template.Get(drivePlaceIn(d.Config).slot))
 	for slot, disk := range d.Elements("disks") {
 		d.checkTemplateDisk(template, slot, disk)
 	}
@@ -105,7 +106,7 @@ func (d *vmDraft) findTemplate(ctx context.Context, c *guests.Checker, vmid int)
 	here := settings.At("template")
 	if c.Bounds.Contains(vmid) {
 		d.Diags.AddAttributeError(here, fmt.Sprintf("Template %d lies inside the vmid_range", vmid),
-			fmt.Sprintf("The range %s is for guests that are made and destroyed here, so that a template in it is not safe. Move one or the other.", c.Bounds))
+			fmt.Sprintf("The range %s is for guests that the provider creates and destroys. Add %d to vmid_range.except, or move the template.", c.Bounds, vmid))
 		return nil, false
 	}
 	config, err := readTemplate(ctx, c.Client, vmid)

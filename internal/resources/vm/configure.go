@@ -42,6 +42,9 @@ func (a *vmApply) configure(ctx context.Context) error {
 	if err := a.destroyVolumes(ctx); err != nil {
 		return err
 	}
+	if err := a.removeMisplacedDrive(ctx, config); err != nil {
+		return err
+	}
 	if err := a.write(ctx); err != nil {
 		return err
 	}
@@ -258,30 +261,6 @@ func bootStorage(config *proxmox.GuestConfig) string {
 		}
 	}
 	return ""
-}
-
-// cloudInitSlots are where a cloud-init drive goes, in PVE's own order of
-// preference.
-var cloudInitSlots = []string{"ide2", "ide0", "ide1", "ide3"}
-
-// addCloudInitDrive adds the drive through which PVE passes cloud-init's data,
-// where it is configured and the template has none.
-func (a *vmApply) addCloudInitDrive(config *proxmox.GuestConfig, values map[string]string) (err error) {
-	if settings.IsNull(a.Config.Values["cloud_init"]) {
-		return nil
-	}
-	for _, drive := range config.CDROMs() {
-		if drive.IsCloudInit() {
-			return nil
-		}
-	}
-	for _, slot := range cloudInitSlots {
-		if values[slot] == "" {
-			values[slot], err = codec.NewVolume(a.storage(config), "cloudinit")
-			return err
-		}
-	}
-	return nil
 }
 
 // writePassword sets the password where it is new or its version changed, and

@@ -17,6 +17,8 @@ type vmApply struct {
 	withoutUpgrade bool
 	// writesDrive is whether the last write sets a CD-ROM drive.
 	writesDrive bool
+	// movedDrive is where the cloud-init drive was, if the apply has removed it.
+	movedDrive drivePlace
 	// outdatesImage is set once something of what is in the cloud-init drive's
 	// image was written.
 	outdatesImage bool

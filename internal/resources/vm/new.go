@@ -59,6 +59,11 @@ func (a *vmApply) vmSpec(ctx context.Context) (lifecycle.VMSpec, error) {
 	if values[controllerKey] == "" {
 		values[controllerKey] = newController
 	}
+	if smbios := values[smbiosKey]; smbios != "" { // PVE generates a uuid only where nothing of SMBIOS is set.
+		if values[smbiosKey], err = (settings.Prop{Name: "uuid"}).Put(smbios, codec.NewUID()); err != nil {
+			return lifecycle.VMSpec{}, err
+		}
+	}
 	return lifecycle.VMSpec{
 		Node: node, Settings: values, Pool: a.Pool(), Name: name, Description: description,
 		UID: codec.NewUID(), VMID: a.Plan.Integer("vmid"), Progress: a.Progress(ctx),

@@ -2,10 +2,13 @@ package vm
 
 import (
 	"context"
+	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
 
+	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/framework/guests"
 	"terraform-provider-proxmox/internal/framework/settings"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -41,19 +44,32 @@ func (d *vmDraft) checkNew(ctx context.Context, c *guests.Checker) {
 			d.Diags.AddAttributeError(at, "The new volume needs a storage", "Give storage here or for the whole VM, or the provider's defaults.storage.")
 		}
 	})
-	if !settings.IsNull(d.Config.Values[cloudInitGroup.Name]) && d.storage() == "" && volumes == 0 && !isUnknown(d.Config.Values["storage"]) && !isUnknown(d.Config.Values["disks"]) {
+	if !settings.IsNull(d.Config.Values[cloudInitGroup.Name]) && d.storage() == "" && volumes == 0 && settings.IsNull(settings.Fields(d.Config.Values[cloudInitGroup.Name])[driveStorageName]) &&
+		!isUnknown(d.Config.Values["storage"]) && !isUnknown(d.Config.Values["disks"]) {
 		d.Diags.AddAttributeError(settings.At(cloudInitGroup.Name), "The cloud-init drive needs a storage", "Give storage for the VM, or the provider's defaults.storage.")
 	}
-	d.refuseNoSystem()
+	d.checkSystem()
 }
 
-// refuseNoSystem refuses a VM that has nothing to boot, most often since its template was
-// forgotten, or left out once the VM was there: one that takes its place would be blank.
-func (d *vmDraft) refuseNoSystem() {
-	for _, slot := range d.Config.List("boot_order") {
-		if proxmox.NetworkSlots.Has(slot) {
-			return
-		}
+// privateHasSystem tells the second plan of a replacement that the VM was cloned, restored or imported.
+const privateHasSystem = "has_system"
+
+// trackSystem finds out whether a new VM replaces one that has its system from a template or a backup.
+func (d *vmDraft) trackSystem(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	if d.Creates() {
+		d.replacesSystem, _ = framework.GetPrivate[bool](ctx, req.Private, privateHasSystem, d.Diags)
+	} else if inherits(d.State) && !inherits(d.Config) {
+		framework.SetPrivate(ctx, resp.Private, privateHasSystem, true, d.Diags)
+	}
+}
+
+// checkSystem warns of a VM that has nothing to boot, most often since its template was forgotten. It
+// rejects one that would replace a VM whose template was removed from the configuration. boot_order
+// says that a blank VM is meant.
+func (d *vmDraft) checkSystem() {
+	named := d.Config.List("boot_order")
+	if slices.ContainsFunc(named, proxmox.NetworkSlots.Has) || len(named) > 0 && !d.replacesSystem {
+		return
 	}
 	for _, name := range []string{"disks", "cdrom", "boot_order"} {
 		if isUnknown(d.Config.Values[name]) {
@@ -70,7 +86,11 @@ func (d *vmDraft) refuseNoSystem() {
 			return
 		}
 	}
-	d.Diags.AddAttributeError(settings.At("template"), "The VM would have no system",
-		"It has neither a template nor an image: its disks are blank. Give template, import_from of a disk, or an image in cdrom; "+
-			"or name a network device in boot_order, if it is installed over the network.")
+	const blank = "It has neither a template nor an image, so its disks are blank. Set template, import_from of a disk, or an image in cdrom. "
+	if d.replacesSystem {
+		d.Diags.AddAttributeError(settings.At("template"), "The VM would have no system",
+			blank+"The VM that it replaces has a system. To replace that with a blank VM, name a network device in boot_order, or destroy it first.")
+		return
+	}
+	d.Diags.AddAttributeWarning(settings.At("template"), "The VM has no system to boot", blank+"If a blank VM is intended, set boot_order.")
 }

@@ -27,6 +27,9 @@ type vmDraft struct {
 	// is not known.
 	template *proxmox.GuestConfig
 
+	// replacesSystem is set where a new VM replaces one that was cloned, restored or imported.
+	replacesSystem bool
+
 	reinstalls reinstalls
 	// vm is the VM that is reinstalled and reinstallFrom its template, nil for none. sources are
 	// as in [diskSources]; sourcesKnown is set where they depend on no unknown value.
@@ -45,15 +48,18 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		return
 	}
 	d := &vmDraft{Draft: begun, seed: loadSeedNote(ctx, req.Private, begun.Diags), reinstalls: loadReinstalls(ctx, req.Private, begun.Diags)}
+	d.trackSystem(ctx, req, resp)
 	d.fill(ctx)
 	r.PlanReplacement(ctx, begun, req, resp)
 	d.planHeld(r.Data)
 	if d.NeedsCheck() {
 		d.checkSettings()
-		if c := r.NewChecker(ctx, begun, d.scope(), d.storages()); c != nil {
-			d.check(ctx, c)
-			d.checkHeld(ctx, c, r.Data)
-		}
+		r.CheckNodes(begun, func() {
+			if c := r.NewChecker(ctx, begun, d.scope(), d.storages()); c != nil {
+				d.check(ctx, c)
+				d.checkHeld(ctx, c, r.Data)
+			}
+		})
 	}
 	d.planInherited()
 	d.Save(ctx, resp)
@@ -79,6 +85,9 @@ func (d *vmDraft) fill(ctx context.Context) {
 	d.planImports()
 	d.planReinstall(ctx)
 	d.PlanReported(ctx)
+	if d.movesCloudInitDrive() {
+		d.Plan.SetUnknown("devices")
+	}
 	d.planBootOrder()
 	d.PlanRestart()
 	d.PlanApplied(ctx)
@@ -86,6 +95,7 @@ func (d *vmDraft) fill(ctx context.Context) {
 
 // check asks the cluster what the plan stands on.
 func (d *vmDraft) check(ctx context.Context, c *guests.Checker) {
+	d.relocates = false
 	stands := d.checkStanding(ctx, c)
 	c.CheckValues(ctx)
 	if !stands || !c.CheckPlaced(ctx, d.uses()) {
@@ -207,6 +217,9 @@ func (d *vmDraft) storages() map[string]path.Path {
 			wanted[own] = settings.At("storage")
 		}
 	})
+	if place := drivePlaceIn(d.Config); place.storage != "" && place.storage != d.heldDrive().storage {
+		wanted[place.storage] = settings.At(cloudInitGroup.Name).AtName(driveStorageName)
+	}
 	return wanted
 }
 

@@ -96,7 +96,7 @@ func (d *vmDraft) isUnclaimed(slot string) bool {
 // keepCloudInitDrive refuses a drive in the place of the one that brings what is
 // configured in cloud_init.
 func (d *vmDraft) keepCloudInitDrive(slot string) {
-	if settings.IsNull(d.Config.Values["cloud_init"]) {
+	if settings.IsNull(d.Config.Values["cloud_init"]) || drivePlaceIn(d.Config).slot != "" {
 		return
 	}
 	d.Diags.AddAttributeError(d.driveAt(slot), slot+" is the cloud-init drive and cannot be removed",

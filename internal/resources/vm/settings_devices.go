@@ -109,6 +109,15 @@ var cloudInitGroup = &settings.Group{
 			Doc: "The form of the drive's content. Left out, PVE decides by `os_type`: `configdrive2` for Windows, else `nocloud`.",
 		},
 		{
+			Name: driveSlotName, Source: settings.Local, Form: settings.Text{Validators: []validator.String{framework.Slot(proxmox.DiskSlots)}},
+			Doc: "The slot of the cloud-init drive, such as `scsi1` for images without IDE drivers. Defaults to the template's, or the first free one of " +
+				"`ide2`, `ide0`, `ide1` and `ide3`. A change needs the VM to be stopped.",
+		},
+		{
+			Name: driveStorageName, Source: settings.Local, Form: settings.Text{Validators: []validator.String{framework.StorageName()}},
+			Doc: "The storage of the cloud-init drive. Defaults to the VM's. A change needs the VM to be stopped.",
+		},
+		{
 			Name: "password_wo", Live: settings.AtOnce, Source: settings.Secret,
 			Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
 			Doc:  "The user's password, write-only: it is in no state and no plan. It is set when the VM is made and when `password_wo_version` changes.",

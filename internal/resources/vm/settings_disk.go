@@ -46,10 +46,7 @@ var disksGroup = &settings.Group{
 			Doc: "A block device of the node that a new slot gets instead of a volume, such as `/dev/disk/by-id/ata-…`. PVE does not check whether anything else uses it. " +
 				"Its data stay when the disk is removed or the VM destroyed. The VM cannot move to another node unless the disk is `shared`.",
 		},
-		{
-			Name: "format", Source: settings.Structural, Place: diskFormat{}, Form: settings.Choice("raw", "qcow2", "vmdk"), Live: settings.AtOnce,
-			Doc: "The format of the volume, where the storage knows several. A new disk has the storage's default unless set. Another format copies the volume.",
-		},
+		formatSetting,
 		{
 			Name: "cache", Place: settings.Prop{Name: "cache"}, Absent: types.StringValue("none"),
 			Form: settings.Choice("none", "writethrough", "writeback", "unsafe", "directsync"),

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
@@ -89,8 +90,15 @@ var machineGroup = &settings.Group{
 
 var machineType = regexp.MustCompile(`^(pc|pc(-i440fx)?-\d+(\.\d+)+(\+pve\d+)?(\.pxe)?|q35|pc-q35-\d+(\.\d+)+(\+pve\d+)?(\.pxe)?|virt(-\d+(\.\d+)+)?(\+pve\d+)?)$`)
 
+const smbiosKey = "smbios1"
+
 var smbiosGroup = &settings.Group{
 	Name: "smbios", Uses: []settings.Use{hardware},
+	Arrange: func(_, planned, held map[string]attr.Value) {
+		if uuid := held["uuid"]; uuid != nil {
+			planned["uuid"] = uuid // A VM that has none gets none.
+		}
+	},
 	Doc: "What the machine tells about itself. Its uuid is PVE's and stays: it tells the VM from a stranger when its marker is gone.",
 	Settings: []settings.Setting{
 		smbiosSetting("manufacturer", "The manufacturer."),
@@ -100,7 +108,7 @@ var smbiosGroup = &settings.Group{
 		smbiosSetting("sku", "The stock-keeping unit."),
 		smbiosSetting("family", "The product's family."),
 		{
-			Name: "uuid", Source: settings.Reported, Key: "smbios1", Place: settings.Prop{Name: "uuid"}, Form: settings.Text{},
+			Name: "uuid", Source: settings.Reported, Key: smbiosKey, Place: settings.Prop{Name: "uuid"}, Form: settings.Text{},
 			Doc: "The machine's uuid.",
 		},
 	},
@@ -108,7 +116,7 @@ var smbiosGroup = &settings.Group{
 
 func smbiosSetting(name, doc string) settings.Setting {
 	return settings.Setting{
-		Name: name, Key: "smbios1", Place: smbiosText{settings.Prop{Name: name}}, Doc: doc,
+		Name: name, Key: smbiosKey, Place: smbiosText{settings.Prop{Name: name}}, Doc: doc,
 		Form: settings.Text{Validators: []validator.String{stringvalidator.LengthBetween(1, 64)}},
 	}
 }
@@ -309,7 +317,7 @@ var efiGroup = &settings.Group{
 	Name: "efi_disk", Device: "efidisk0", InDevices: true, Volume: isDisk,
 	Doc: "The disk that holds the UEFI firmware's variables, for `bios = \"ovmf\"`. It is made where the template has none.",
 	Settings: []settings.Setting{
-		volumeStorageSetting, removalSetting,
+		volumeStorageSetting, formatSetting, removalSetting,
 		{
 			Name: "type", Place: settings.Prop{Name: "efitype"}, Absent: types.StringValue("2m"), Form: settings.Choice("2m", "4m"), Fixed: true,
 			Doc: "The size class of the variables: `4m`, which Secure Boot wants, or `2m`. It cannot be changed afterwards. PVE's default is `2m`.",
@@ -338,6 +346,11 @@ var volumeStorageSetting = settings.Setting{
 	Name: "storage", Source: settings.Structural, Place: volumeStorage{}, Live: settings.AtOnce, Filled: true,
 	Form: settings.Text{Validators: []validator.String{framework.StorageName()}},
 	Doc:  "The storage that holds the volume; a new one is made on the VM's `storage` unless set. Another storage moves the volume.",
+}
+
+var formatSetting = settings.Setting{
+	Name: "format", Source: settings.Structural, Place: diskFormat{}, Form: settings.Choice("raw", "qcow2", "vmdk"), Live: settings.AtOnce,
+	Doc: "The format of the volume, where the storage knows several. Defaults to the storage's default. Another format copies the volume.",
 }
 
 var removalSetting = guests.OnRemoval("What becomes of the volume when it is no longer configured: `detach` (default) keeps it as an unused disk of the VM, " +

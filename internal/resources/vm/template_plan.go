@@ -34,6 +34,7 @@ func (r *Template) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if d.Changes() && len(d.Replaces) == 0 {
 		d.CheckTexts()
 		d.checkHardware()
+		d.checkCloudInitDrive()
 		if c := r.NewChecker(ctx, begun, d.scope(), d.storages()); c != nil {
 			d.checkTemplateOfOurs(ctx, c)
 		}
@@ -74,6 +75,9 @@ func (d *vmDraft) fillTemplate(ctx context.Context) {
 		return
 	}
 	d.Look(ctx)
+	if !d.Imported && drivePlaceIn(d.Plan).differsFrom(drivePlaceIn(d.State)) {
+		d.Replaces.Append(settings.At(cloudInitGroup.Name))
+	}
 	for _, g := range templateTable.Groups {
 		if g.Volume != nil && d.remakes(g) {
 			d.Replaces.Append(settings.At(g.Name))

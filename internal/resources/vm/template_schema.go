@@ -21,7 +21,7 @@ import (
 // made from.
 var templateTable = unfilled(table.Without(func(s *settings.Setting) bool {
 	return s.IsDerived() || s.Name == "host_device" || s.Name == heldName ||
-		s.Source == settings.Local && !slices.Contains([]string{"import_from", "unknown_disks", "password_wo_version"}, s.Name)
+		s.Source == settings.Local && !slices.Contains([]string{"import_from", "unknown_disks", "password_wo_version", driveSlotName, driveStorageName}, s.Name)
 }, "on_boot", startupGroup.Name, migrationGroup.Name))
 
 // unfilled has a table report nothing that is not configured.

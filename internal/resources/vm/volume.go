@@ -91,7 +91,7 @@ func (a *vmApply) newVolume(config *proxmox.GuestConfig, slot string, planned ma
 	if storage == "" {
 		return "", fmt.Errorf("the new volume %s needs a storage", slot)
 	}
-	return codec.NewVolume(storage, "1")
+	return newDrive(storage, "1", "", settings.TextOf(planned["format"]))
 }
 
 // destroyedSlots are the devices that are no longer configured and whose volume

@@ -1,0 +1,180 @@
+package vm
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/guests"
+	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// The attributes of cloud_init that say where its drive is.
+const (
+	driveSlotName    = "drive_slot"
+	driveStorageName = "drive_storage"
+)
+
+// cloudInitSlots are where a cloud-init drive goes, in PVE's own order of
+// preference.
+var cloudInitSlots = []string{"ide2", "ide0", "ide1", "ide3"}
+
+// drivePlace is where a cloud-init drive is, or is to be. A field is empty where any will do, and
+// both are for a VM without the drive.
+type drivePlace struct{ slot, storage string }
+
+func drivePlaceIn(d settings.Document) drivePlace {
+	cloudInit := settings.Fields(d.Values[cloudInitGroup.Name])
+	return drivePlace{settings.TextOf(cloudInit[driveSlotName]), settings.TextOf(cloudInit[driveStorageName])}
+}
+
+func drivePlaceOf(config *proxmox.GuestConfig) drivePlace {
+	for slot, drive := range config.CDROMs() {
+		if drive.IsCloudInit() {
+			return drivePlace{slot, drive.Storage()}
+		}
+	}
+	return drivePlace{}
+}
+
+// differsFrom reports whether a drive is elsewhere than p asks for.
+func (p drivePlace) differsFrom(held drivePlace) bool {
+	return p.slot != "" && p.slot != held.slot || p.storage != "" && p.storage != held.storage
+}
+
+// heldDrive is where the VM has its cloud-init drive.
+func (d *vmDraft) heldDrive() drivePlace {
+	slot := guests.CloudInitDrive(settings.Entries(d.State.Values["devices"]))
+	drive, _ := d.diskInState(slot)
+	return drivePlace{slot, drive.Storage()}
+}
+
+// movesCloudInitDrive reports whether the drive of an existing VM is recreated elsewhere.
+func (d *vmDraft) movesCloudInitDrive() bool {
+	held := d.heldDrive()
+	return held.slot != "" && drivePlaceIn(d.Config).differsFrom(held)
+}
+
+// checkCloudInitDrive rejects a slot that is taken, and a move while the VM runs: PVE allows one such
+// drive, and does not unplug it.
+func (d *vmDraft) checkCloudInitDrive() {
+	slot, here := drivePlaceIn(d.Config).slot, settings.At(cloudInitGroup.Name)
+	if slot != "" && !d.isUnclaimed(slot) {
+		d.Diags.AddAttributeError(here.AtName(driveSlotName), slot+" is configured twice", "It is also in disks or cdrom. Choose a free slot for the cloud-init drive.")
+		return
+	}
+	if len(d.Replaces) > 0 {
+		return
+	}
+	d.checkDriveSlot(d.Device(slot))
+	if d.movesCloudInitDrive() && d.keepsRunning() {
+		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot move the cloud-init drive while VM %d is running", d.State.Integer("vmid")),
+			fmt.Sprintf(`It is %s on storage %s. Set power = "stopped" for this apply, or configure that slot and storage.`, d.heldDrive().slot, d.heldDrive().storage))
+	}
+}
+
+// checkDriveSlot rejects what the VM or its template has in the configured slot, unless that is
+// the cloud-init drive.
+func (d *vmDraft) checkDriveSlot(device string) {
+	if drive, err := codec.ParseDisk(device); device != "" && err == nil && !drive.IsCloudInit() {
+		d.Diags.AddAttributeError(settings.At(cloudInitGroup.Name).AtName(driveSlotName), drivePlaceIn(d.Config).slot+" is in use",
+			"It holds "+device+". Choose a free slot for the cloud-init drive.")
+	}
+}
+
+// readCloudInitDrive reports where the drive is, as far as that is configured.
+func readCloudInitDrive(state settings.Document, config *proxmox.GuestConfig) {
+	configured, held := drivePlaceIn(state), drivePlaceOf(config)
+	if !configured.differsFrom(held) {
+		return
+	}
+	cloudInit := settings.Fields(state.Values[cloudInitGroup.Name])
+	for name, value := range map[string]string{driveSlotName: held.slot, driveStorageName: held.storage} {
+		if !settings.IsNull(cloudInit[name]) {
+			cloudInit[name] = types.StringValue(value)
+		}
+	}
+	state.Values[cloudInitGroup.Name] = cloudInitGroup.Object(cloudInit)
+}
+
+// removeMisplacedDrive deletes a cloud-init drive that is elsewhere than configured, for the next
+// write to create it again. It holds nothing but what PVE generates from the configuration.
+func (a *vmApply) removeMisplacedDrive(ctx context.Context, config *proxmox.GuestConfig) error {
+	held := drivePlaceOf(config)
+	if held.slot == "" || !drivePlaceIn(a.Config).differsFrom(held) {
+		return nil
+	}
+	a.movedDrive = held
+	err := a.Configure(ctx, func(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
+		if drivePlaceOf(config) != held {
+			return proxmox.ConfigUpdate{}, nil
+		}
+		return proxmox.ConfigUpdate{Delete: []string{held.slot}}, nil
+	})
+	if err != nil {
+		return fmt.Errorf("remove the cloud-init drive from %s: %w", held.slot, err)
+	}
+	return nil
+}
+
+// addCloudInitDrive adds the drive through which PVE passes cloud-init's data,
+// where that is configured and the VM has none.
+func (a *vmApply) addCloudInitDrive(config *proxmox.GuestConfig, values map[string]string) (err error) {
+	if settings.IsNull(a.Config.Values[cloudInitGroup.Name]) || drivePlaceOf(config).slot != "" {
+		return nil
+	}
+	place, slots := drivePlaceIn(a.Config), cloudInitSlots
+	if slot := cmp.Or(place.slot, a.movedDrive.slot); slot != "" {
+		slots = []string{slot}
+	}
+	i := slices.IndexFunc(slots, func(slot string) bool { return values[slot] == "" })
+	if i < 0 {
+		return fmt.Errorf("the cloud-init drive finds no free slot among %s: set cloud_init.%s", strings.Join(slots, ", "), driveSlotName)
+	}
+	values[slots[i]], err = codec.NewVolume(cmp.Or(place.storage, a.movedDrive.storage, a.storage(config)), "cloudinit")
+	return err
+}
+
+// imageKey is a key whose value PVE writes into the cloud-init drive's image.
+var imageKey = regexp.MustCompile(`^(ci[a-z]+|sshkeys|nameserver|searchdomain|ipconfig\d+|name)$`)
+
+// outdatesImage reports whether an update changes something of what is in the
+// image of a guest's cloud-init drive: of network devices that is the address.
+func outdatesImage(config *proxmox.GuestConfig, update proxmox.ConfigUpdate) bool {
+	if drivePlaceOf(config).slot == "" {
+		return false // PVE makes one when it adds the drive.
+	}
+	return slices.ContainsFunc(append(slices.Collect(maps.Keys(update.Set)), update.Delete...), func(key string) bool {
+		before, _ := nicMAC{}.Get(config.Wanted(key))
+		after, _ := nicMAC{}.Get(update.Set[key])
+		return imageKey.MatchString(key) || proxmox.NetworkSlots.Has(key) && before != after
+	})
+}
+
+// regenerateImage has PVE make the image anew for a guest that ran all the time: otherwise
+// PVE does so only when it starts the guest, and one that reboots by itself would
+// read the old one. Nothing restarts. A run that is killed before the call leaves it
+// to that start.
+func (a *vmApply) regenerateImage(ctx context.Context) error {
+	before := a.State.Text("status")
+	if !a.outdatesImage || before == "" || before == guests.PowerStopped || a.Status() == guests.PowerStopped {
+		return nil
+	}
+	err := lifecycle.RegenerateCloudInit(ctx, a.Client, a.Guest, nil)
+	if apierrors.IsPermission(err) {
+		framework.AddWarning(a.Diags, "regenerate the cloud-init drive, which keeps what it has until the VM is started anew", err)
+		return nil
+	}
+	return err
+}

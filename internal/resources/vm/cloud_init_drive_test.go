@@ -1,0 +1,106 @@
+package vm_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+)
+
+func (d *device) wantCloudInitDrive(t *testing.T, slot, storage string) {
+	t.Helper()
+	var drives []string
+	for key, value := range d.real(t) {
+		if strings.Contains(value, "vm-20000-cloudinit") {
+			drives = append(drives, key+"="+value)
+		}
+	}
+	if len(drives) != 1 || !strings.HasPrefix(drives[0], slot+"="+storage+":") {
+		t.Errorf("the cloud-init drives are %v, want one in %s on %s", drives, slot, storage)
+	}
+}
+
+func TestCloudInitDriveSlotAndStorage(t *testing.T) {
+	t.Parallel()
+	for name, base := range map[string]block{"clone": config(nil), "image": fresh(block{"disks": block{"scsi0": block{"storage": "shared-nfs", "import_from": cloudImage}}})} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			d := newDevice(t, "9.2")
+			at := func(slot, storage any, power string) block {
+				return merged(base, block{"power": power, "stop": block{"shutdown_timeout": "0s"}, "cloud_init": block{"user": "ops", "drive_slot": slot, "drive_storage": storage}})
+			}
+			d.refused(t, at("scsi0", nil, "stopped"), "Choose a free slot")
+			d.refused(t, at(nil, "nowhere", "stopped"), "nowhere")
+			d.apply(t, at("scsi1", "local-lvm", "running"))
+			d.wantCloudInitDrive(t, "scsi1", "local-lvm")
+
+			d.refused(t, at("sata1", nil, "running"), "Cannot move the cloud-init drive while VM 20000 is running")
+			d.apply(t, at("sata1", nil, "stopped"))
+			d.wantCloudInitDrive(t, "sata1", "local-lvm")
+			d.apply(t, at(nil, "shared-nfs", "stopped"))
+			d.wantCloudInitDrive(t, "sata1", "shared-nfs")
+
+			protocol.Must(t, d.lab.Hand.Call(t.Context(), http.MethodPut, "/nodes/pve1/qemu/20000/config", byhand.Params{"delete": "sata1"}, nil))
+			d.lab.NextRun(t)
+			d.apply(t, at(nil, "shared-nfs", "stopped"))
+			d.wantCloudInitDrive(t, "ide2", "shared-nfs")
+		})
+	}
+}
+
+func TestEFIDiskFormat(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	efi := func(storage, format string) block {
+		return config(block{"bios": "ovmf", "efi_disk": block{"storage": storage, "format": format}})
+	}
+	d.refused(t, efi("local-lvm", "qcow2"), "does not support the format qcow2")
+	for _, format := range []string{"qcow2", "raw"} {
+		d.apply(t, efi("shared-nfs", format))
+		if disk := d.real(t)["efidisk0"]; !strings.HasSuffix(volumeIn(disk), "."+format) {
+			t.Errorf("the EFI disk is %s, want %s", disk, format)
+		}
+	}
+}
+
+func TestSMBIOSKeepsTheUUID(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	with := func(serial string) block {
+		return fresh(block{"boot_order": []any{"scsi0"}, "smbios": block{"serial": serial}, "disks": blankDisk})
+	}
+	d.apply(t, with("abc"))
+	uuid := uuidOf(d.real(t)["smbios1"])
+	d.apply(t, with("def"))
+	if after := uuidOf(d.real(t)["smbios1"]); uuid == "" || after != uuid {
+		t.Errorf("the uuid was %q and is %q", uuid, after)
+	}
+
+	protocol.Must(t, d.lab.Hand.Call(t.Context(), http.MethodPut, "/nodes/pve1/qemu/20000/config", byhand.Params{"smbios1": "base64=1,serial=ZGVm"}, nil))
+	d.lab.NextRun(t)
+	d.Refresh(t)
+	d.WantEmpty(t, with("def"))
+	d.apply(t, with("ghi"))
+}
+
+var blankDisk = block{"scsi0": block{"storage": "local-lvm", "size_gib": 1}}
+
+func TestBlankVM(t *testing.T) {
+	t.Parallel()
+	d, blank := newDevice(t, "9.2"), fresh(block{"disks": blankDisk})
+	if diagnostics := d.try(t, blank); len(diagnostics) != 1 || len(diagnostics.Errors()) > 0 || diagnostics[0].Summary != "The VM has no system to boot" {
+		t.Fatal(diagnostics)
+	}
+	d.apply(t, blank)
+
+	clone := newDevice(t, "9.2")
+	clone.apply(t, config(nil))
+	first, diagnostics := clone.Plan(t, blank)
+	if first == nil {
+		t.Fatal(diagnostics)
+	}
+	_, diagnostics = first.Successor(t, blank)
+	diagnostics.Errors().Says(t, "The VM would have no system")
+}
