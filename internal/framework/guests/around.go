@@ -64,7 +64,7 @@ var replicationGroup = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "schedule", Key: "schedule", Place: settings.Whole{}, Absent: types.StringValue("*/15"),
-			Form: settings.Text{Stored: settings.OneLine, Validators: []validator.String{stringvalidator.LengthBetween(1, 128)}},
+			Form: settings.Text{Stored: settings.OneLine, Formats: []settings.Format{settings.CalendarEvent}, Validators: []validator.String{stringvalidator.LengthBetween(1, 128)}},
 			Doc:  "When what has changed is copied, a calendar event of PVE's such as `*/5` or `mon..fri 22:00`. PVE's default is `*/15`, every quarter of an hour.",
 		},
 		{

@@ -143,7 +143,11 @@ func Protection(what string) settings.Setting {
 func HookScript(doc string) settings.Setting {
 	return settings.Setting{
 		Name: "hook_script", Key: "hookscript", Place: settings.Whole{}, Live: settings.AtOnce, Root: settings.Always,
-		Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtLeast(1)}}, Doc: doc,
+		Form: settings.Text{
+			Stored: settings.OneLine | settings.ASCII, Validators: []validator.String{stringvalidator.LengthAtLeast(1)},
+			Formats: []settings.Format{settings.Matching(`[A-Za-z][\w.-]*:.*\S`, `the volume id of a snippet, such as "local:snippets/hook.sh"`)},
+		},
+		Doc: doc,
 	}
 }
 

@@ -113,7 +113,7 @@ var table = &settings.Group{
 		guests.HookScript("The volume of a script that the node runs at each of the VM's steps, such as `local:snippets/hook.pl`."),
 		{
 			Name: "args", Key: "args", Place: settings.Whole{}, Root: settings.Always,
-			Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
+			Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
 			Doc:  "Further arguments for QEMU's command line, for experts.",
 		},
 		{

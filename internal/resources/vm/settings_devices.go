@@ -92,7 +92,7 @@ var cloudInitGroup = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "user", Live: settings.AtOnce, Key: "ciuser", Place: settings.Whole{},
-			Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
+			Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
 			Doc:  "The user that is set up instead of the image's default one.",
 		},
 		{
@@ -150,7 +150,7 @@ var cloudInitGroup = &settings.Group{
 				},
 				{
 					Name: "domain", Live: settings.AtOnce, Key: "searchdomain", Place: settings.Whole{},
-					Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
+					Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
 					Doc:  "The search domain.",
 				},
 			},
@@ -172,7 +172,7 @@ var interfaceSlots = &settings.Slots{Names: proxmox.NetworkSlots, Key: "ipconfig
 func snippetSetting(name, doc string) settings.Setting {
 	return settings.Setting{
 		Name: name, Live: settings.AtOnce, Key: "cicustom", Place: settings.Prop{Name: name}, Doc: doc,
-		Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(snippetForm, "is the volume id of a snippet, such as local:snippets/user.yaml")}},
+		Form: settings.Text{Stored: settings.OneLine | settings.ASCII, Validators: []validator.String{stringvalidator.RegexMatches(snippetForm, "is the volume id of a snippet, such as local:snippets/user.yaml")}},
 	}
 }
 

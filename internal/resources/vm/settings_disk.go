@@ -42,7 +42,7 @@ var disksGroup = &settings.Group{
 		},
 		{
 			Name: "host_device", Source: settings.Structural, Place: hostDevice{settings.Prop{Name: "file", Bare: true}}, Root: isHostDevice, Live: settings.HotplugDisk,
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^/dev/[^,=\s]+$`), "is a block device, such as /dev/disk/by-id/ata-…")}},
+			Form: settings.Text{Stored: settings.OneLine | settings.ASCII, Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^/dev/[^,=\s]+$`), "is a block device, such as /dev/disk/by-id/ata-…")}},
 			Doc: "A block device of the node that a new slot gets instead of a volume, such as `/dev/disk/by-id/ata-…`. PVE does not check whether anything else uses it. " +
 				"Its data stay when the disk is removed or the VM destroyed. The VM cannot move to another node unless the disk is `shared`.",
 		},

@@ -195,7 +195,7 @@ var serialGroup = &settings.Group{
 	Doc: "The serial ports, by slot (`serial0` to `serial3`). What is not named here stays as it is.",
 	Settings: []settings.Setting{{
 		Name: "device", Place: serialDevice{}, Absent: types.StringValue(serialSocket), Root: func(value string) bool { return value != serialSocket },
-		Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^(socket|/dev/[^,]+)$`), "is socket or a device such as /dev/ttyS0")}},
+		Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^(socket|/dev/[^,]+)$`), "is socket or a device such as /dev/ttyS0")}},
 		Doc:  "`socket` (default), which `qm terminal` and the web console open, or a device of the node, such as `/dev/ttyS0`.",
 	}},
 }
@@ -252,7 +252,7 @@ var pciGroup = &settings.Group{
 		},
 		{
 			Name: "rom_file", Place: settings.Prop{Name: "romfile"}, Root: settings.Always,
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[^,;]+$`), "is the name of a file in /usr/share/kvm")}},
+			Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[^,;]+$`), "is the name of a file in /usr/share/kvm")}},
 			Doc:  "A ROM file in the node's `/usr/share/kvm`.",
 		},
 		{
@@ -265,7 +265,7 @@ var pciGroup = &settings.Group{
 		},
 		{
 			Name: "mdev", Place: settings.Prop{Name: "mdev"},
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[^/.:,]+$`), "is a type of mediated devices such as nvidia-63")}},
+			Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[^/.:,]+$`), "is a type of mediated devices such as nvidia-63")}},
 			Doc:  "The type of a mediated device, such as `nvidia-63`.",
 		},
 		{
