@@ -111,7 +111,7 @@ func (o guestConfig) set(key, value string) {
 		o[key] = value
 		return
 	}
-	if value = strings.TrimSpace(value); value == "" {
+	if value = trimBytes(value); value == "" {
 		value = " "
 	}
 	o[key] = value

@@ -200,10 +200,10 @@ func (ch *ctChange) rewrite(key, value string) (string, error) {
 		p := props{key: value}
 		p.normalise(ctSwitches)
 		return p[key], nil
-	case strings.TrimSpace(value) == "":
+	case trimBytes(value) == "":
 		return " ", nil
 	}
-	return strings.TrimSpace(value), nil
+	return trimBytes(value), nil
 }
 
 // maxShares is what the second version of control groups allows.
