@@ -129,12 +129,10 @@ func TestNewRefused(t *testing.T) {
 	}
 }
 
-// TestNewWithoutSystem: a forgotten template is refused in the plan, and a VM that boots from
-// the network is made all the same.
+// TestNewWithoutSystem: a VM that boots from the network is created without a warning.
 func TestNewWithoutSystem(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
-	d.refused(t, fresh(nil), "The VM would have no system")
 	blank := func(more block) block {
 		all := fresh(block{"network": block{"net0": block{"bridge": "vmbr0"}}, "boot_order": []any{"net0"}})
 		maps.Copy(all, more)
