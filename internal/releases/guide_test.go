@@ -2,6 +2,7 @@ package releases
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -37,7 +38,7 @@ func TestAccUpgradingGuide(t *testing.T) {
 
 	acctest.EmptyPlan(t, workspace)
 	for _, call := range target.Proxy.Calls() {
-		if call.Method != "GET" && !changesNothing.MatchString(call.Path) {
+		if call.Method != http.MethodGet && !changesNothing.MatchString(call.Path) {
 			t.Errorf("the step sent %s %s", call.Method, call.Path)
 		}
 	}
