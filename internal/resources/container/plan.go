@@ -45,9 +45,11 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if d.NeedsCheck() {
 		d.findSource(ctx)
 		d.checkSettings()
-		if c := r.NewChecker(ctx, begun, d.scope(), d.storages()); c != nil {
-			d.check(ctx, c)
-		}
+		r.CheckNodes(begun, func() {
+			if c := r.NewChecker(ctx, begun, d.scope(), d.storages()); c != nil {
+				d.check(ctx, c)
+			}
+		})
 	}
 	if d.Creates() && d.Defaults.ReportInherited && !inherits(d.Config) && settings.IsNull(d.Plan.Values["unprivileged"]) {
 		d.Plan.Values["unprivileged"] = types.BoolValue(true)
