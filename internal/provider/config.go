@@ -149,14 +149,24 @@ func (s *setting) readRange(diags *diag.Diagnostics) proxmox.VMIDRange {
 	if !s.given() {
 		return proxmox.VMIDRange{}
 	}
-	first, last, _ := strings.Cut(s.value, "-")
+	bounds, exceptions, _ := strings.Cut(s.value, "except")
+	first, last, _ := strings.Cut(bounds, "-")
 	from, errFrom := strconv.Atoi(strings.TrimSpace(first))
 	to, errTo := strconv.Atoi(strings.TrimSpace(last))
 	if errFrom != nil || errTo != nil {
 		s.fail(diags, fmt.Sprintf("must be the first and the last id with a hyphen between them, such as 20000-20999; %q is not", s.value))
 		return proxmox.VMIDRange{}
 	}
-	return proxmox.VMIDRange{First: from, Last: to}
+	var except []int
+	for word := range strings.FieldsSeq(strings.ReplaceAll(exceptions, ",", " ")) {
+		vmid, err := strconv.Atoi(word)
+		if err != nil {
+			s.fail(diags, fmt.Sprintf("must list single ids after except, such as 100-9199 except 9000,9001; %q is not one", word))
+			return proxmox.VMIDRange{}
+		}
+		except = append(except, vmid)
+	}
+	return proxmox.NewVMIDRange(from, to, except)
 }
 
 func (s *settings) readLimits(diags *diag.Diagnostics) proxmox.Limits {

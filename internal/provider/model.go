@@ -38,8 +38,9 @@ type model struct {
 }
 
 type vmidRangeModel struct {
-	First int64 `tfsdk:"first"`
-	Last  int64 `tfsdk:"last"`
+	First  int64   `tfsdk:"first"`
+	Last   int64   `tfsdk:"last"`
+	Except []int64 `tfsdk:"except"`
 }
 
 type defaultsModel struct {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/int64validator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/listvalidator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/provider"
 	"github.com/hashicorp/terraform-plugin-framework/provider/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
@@ -96,8 +97,8 @@ func (p *proxmoxProvider) Schema(_ context.Context, _ provider.SchemaRequest, re
 				MarkdownDescription: "The cluster's name, or `standalone:<node>` for a node without a cluster. Each endpoint is checked before its first use, " +
 					"so that a configuration pointed at another cluster is stopped before it does anything. Needs `Sys.Audit` on `/`. Environment: `PROXMOX_CLUSTER`.",
 			},
-			"vmid_range": rangeAttribute("The ids that guests made here get: a hard boundary, outside which nothing is ever changed or deleted. " +
-				"Required by every resource that makes guests. Templates must lie outside it. Environment: `PROXMOX_VMID_RANGE`, such as `20000-20999`."),
+			"vmid_range": rangeAttribute("The VMIDs of the guests that the provider manages. It creates, changes and destroys VMs and containers only inside this range. " +
+				"Required by every resource that creates guests. Templates must be outside it, or listed in `except`. Environment: `PROXMOX_VMID_RANGE`, such as `20000-20999`."),
 			"template_range": rangeAttribute("The ids that templates made here get, a hard boundary for them. It has no id in common with `vmid_range`. " +
 				"Required by `proxmox_template`. Environment: `PROXMOX_TEMPLATE_RANGE`, such as `9000-9099`."),
 			"defaults":    defaultsAttribute(),
@@ -149,6 +150,12 @@ func rangeAttribute(description string) schema.Attribute {
 			"last": schema.Int64Attribute{
 				Required: true, Validators: []validator.Int64{framework.VMID()},
 				MarkdownDescription: "The highest id.",
+			},
+			"except": schema.SetAttribute{
+				Optional: true, ElementType: types.Int64Type,
+				Validators: []validator.Set{setvalidator.NoNullValues(), setvalidator.ValueInt64sAre(framework.VMID())},
+				MarkdownDescription: "IDs between `first` and `last` that are outside the range, such as templates and unmanaged guests. " +
+					"They are never allocated, adopted, listed or changed. In the environment variable: `100-9199 except 9000,9001`.",
 			},
 		},
 	}

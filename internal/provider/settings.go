@@ -255,5 +255,12 @@ func rangeText(r *vmidRangeModel) *string {
 	if r == nil {
 		return nil
 	}
-	return new(strconv.FormatInt(r.First, 10) + "-" + strconv.FormatInt(r.Last, 10))
+	words := []string{strconv.FormatInt(r.First, 10) + "-" + strconv.FormatInt(r.Last, 10)}
+	if len(r.Except) > 0 {
+		words = append(words, "except")
+	}
+	for _, vmid := range r.Except {
+		words = append(words, strconv.FormatInt(vmid, 10))
+	}
+	return new(strings.Join(words, " "))
 }
