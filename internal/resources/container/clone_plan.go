@@ -16,10 +16,12 @@ import (
 func (d *containerDraft) planClone() {
 	const name = "clone_from"
 	config, state := d.Config.Values[name], d.State.Values[name]
+	// An unknown id is that of a template which this run creates, and so another one.
+	follows := isClone(d.State) && !guests.IsRestored(d.State) && d.expectsTemplate(0)
 	switch {
 	case d.Creates(), settings.IsNull(config) && !settings.IsNull(d.Config.Values["template"]):
 		d.Plan.Values[name] = config
-	case settings.IsNull(config), d.Undecided(config) && !(isClone(d.State) && !guests.IsRestored(d.State) && d.expectsTemplate(0)):
+	case settings.IsNull(config), d.Undecided(config) && !follows:
 	default:
 		d.Plan.Values[name] = config
 		// What is configured beside a backup was never used.
