@@ -151,7 +151,12 @@ func reached(t *testing.T, target *Target, ca []byte) *Target {
 	Must(t, err)
 	target.Proxy, err = proxy.Start(target.Endpoint, ca)
 	Must(t, err)
-	t.Cleanup(func() { Must(t, target.Proxy.Close()) })
+	t.Cleanup(func() {
+		if unfired := target.Proxy.Unfired(); len(unfired) != 0 && !t.Failed() && !t.Skipped() {
+			t.Errorf("injected faults never fired: %+v", unfired)
+		}
+		Must(t, target.Proxy.Close())
+	})
 	target.Direct, target.Endpoint = target.Endpoint, target.Proxy.URL()
 	target.CAFile = filepath.Join(t.TempDir(), "ca.pem")
 	Must(t, os.WriteFile(target.CAFile, append(target.Proxy.CAPEM(), ca...), 0o600)) //nolint:gosec // A folder of the test's own.

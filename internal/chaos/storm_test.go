@@ -93,6 +93,7 @@ func (s *storm) round() {
 	s.write()
 	r := draw(s.random)
 	for _, fault := range r.faults {
+		fault.Optional = true
 		s.target.Proxy.Break(fault)
 	}
 	process, err := s.workspace.Start(context.Background(), "apply", "-auto-approve", "-lock=false")

@@ -74,23 +74,11 @@ func (r *Resource) Apply(t testing.TB, config Object) Diagnostics {
 	return append(diagnostics, plan.Apply(t)...)
 }
 
-// Spoil has calls fail until the fault is mended.
+// Spoil has calls fail until mend is called. The test fails if the fault never fires.
 func (l *Lab) Spoil(t testing.TB, fault pvelab.Fault) (mend func()) {
 	t.Helper()
 
-	id, err := l.Faults().Add(fault)
-	Must(t, err)
-	return func() { l.Faults().Remove(id) }
-}
-
-// Hold stops a task in its middle, and returns the number of that fault.
-func (l *Lab) Hold(t testing.TB, task pvelab.TaskFault) int {
-	t.Helper()
-
-	task.Hold = true
-	id, err := l.Faults().AddTask(task)
-	Must(t, err)
-	return id
+	return labtest.Inject(t, l.Lab, fault)
 }
 
 // KeepsPromise plans with values that are unknown, and again once they are known, as the

@@ -41,6 +41,8 @@ type Fault struct {
 	Then func() `json:"-"`
 	// Hold keeps the answer back, when PVE has done the call, until Mend.
 	Hold bool `json:"hold,omitempty"`
+	// Optional keeps the fault out of [Proxy.Unfired], as one that is drawn at random.
+	Optional bool `json:"-"`
 }
 
 // Polls is the path of the calls that ask tasks of a type, such as qmclone, whether
@@ -94,6 +96,21 @@ func (p *Proxy) MendAll() {
 	p.faults = nil
 }
 
+// Unfired returns the faults that no call has met, apart from optional ones and those
+// that MendAll has withdrawn.
+func (p *Proxy) Unfired() []Fault {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	var unfired []Fault
+	for _, b := range p.faults {
+		if b.hits == 0 && !b.Optional {
+			unfired = append(unfired, b.Fault)
+		}
+	}
+
+	return unfired
+}
+
 // Paused does something while no call is with PVE: it waits for those that are, and
 // keeps new ones waiting.
 func (p *Proxy) Paused(do func()) {
@@ -102,10 +119,12 @@ func (p *Proxy) Paused(do func()) {
 	do()
 }
 
-// Hits is how often the fault has happened.
+// Hits is how often the fault has fired. The caller judges that number, so the fault
+// becomes optional.
 func (b *Broken) Hits() int {
 	b.proxy.mu.Lock()
 	defer b.proxy.mu.Unlock()
+	b.Optional = true
 
 	return b.hits
 }

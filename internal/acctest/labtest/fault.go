@@ -1,0 +1,48 @@
+package labtest
+
+import (
+	"sync"
+	"testing"
+
+	"terraform-provider-proxmox/pvelab"
+)
+
+// Inject adds a fault of calls, which lasts until it is removed or the test ends. The
+// test fails if the fault has not fired by then.
+func Inject(t testing.TB, lab *pvelab.Lab, fault pvelab.Fault) (remove func()) {
+	t.Helper()
+
+	id, err := lab.Faults().Add(fault)
+	if err != nil {
+		t.Fatal(err)
+	}
+	check := sync.OnceFunc(func() { wantFired(t, lab, id, fault) })
+	t.Cleanup(check)
+
+	return func() {
+		check()
+		lab.Faults().Remove(id)
+	}
+}
+
+// InjectTask adds a fault of tasks and returns its id. The test fails if the fault has
+// not fired when the test ends. Faults.Remove forgets that it has: use Faults.Release.
+func InjectTask(t testing.TB, lab *pvelab.Lab, fault pvelab.TaskFault) int {
+	t.Helper()
+
+	id, err := lab.Faults().AddTask(fault)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { wantFired(t, lab, id, fault) })
+
+	return id
+}
+
+func wantFired[F pvelab.Fault | pvelab.TaskFault](t testing.TB, lab *pvelab.Lab, id int, fault F) {
+	t.Helper()
+
+	if lab.Faults().Hits(id) == 0 && !t.Failed() && !t.Skipped() {
+		t.Errorf("an injected fault never fired: %+v", fault)
+	}
+}
