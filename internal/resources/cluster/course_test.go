@@ -239,12 +239,15 @@ func TestLostAnswers(t *testing.T) {
 			steps = []protocol.Object{c.config, with(c.config, c.changes[0]), nil}
 		}
 		for _, drop := range []pvelab.Drop{pvelab.DropBefore, pvelab.DropAfter} {
+			fired := 0 // Not every step uses every method.
 			for _, method := range []string{http.MethodPost, http.MethodPut, http.MethodDelete} {
 				object := lab.Manage(t, c.kind)
 				for _, config := range steps {
-					mend := lab.Spoil(t, pvelab.Fault{Method: method, Path: ".*", Drop: drop})
+					fault, err := lab.Faults().Add(pvelab.Fault{Method: method, Path: ".*", Drop: drop})
+					protocol.Must(t, err)
 					diagnostics := object.Apply(t, config)
-					mend()
+					fired += lab.Faults().Hits(fault)
+					lab.Faults().Remove(fault)
 					lab.NextRun(t)
 					if len(diagnostics.Errors()) != 0 && drop == pvelab.DropAfter {
 						t.Errorf("%s %s: %s", method, drop, diagnostics)
@@ -253,6 +256,9 @@ func TestLostAnswers(t *testing.T) {
 						settle(t, lab, object, config)
 					}
 				}
+			}
+			if fired == 0 {
+				t.Errorf("no connection was dropped %s a call", drop)
 			}
 		}
 	})
