@@ -2,12 +2,14 @@ package vm
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/framework/guests"
 	"terraform-provider-proxmox/internal/framework/settings"
 )
 
@@ -30,6 +32,7 @@ func (d *vmDraft) checkHardware() {
 			d.checkSource(settings.At(g.Name).AtMapKey(slot), device)
 		}
 	}
+	d.checkBootOrder()
 	will := d.Will()
 	d.checkProcessors(settings.Fields(will["cpu"]))
 	d.checkMachine(settings.Fields(will["machine"]))
@@ -148,4 +151,16 @@ func (d *vmDraft) checkBalloon(memory map[string]attr.Value) {
 func integerOf(value attr.Value) int64 {
 	number, _ := value.(types.Int64)
 	return number.ValueInt64()
+}
+
+// checkBootOrder refuses to remove a device that boot_order names: PVE takes it out of the order.
+func (d *vmDraft) checkBootOrder() {
+	for _, name := range []string{"network", "cdrom"} {
+		for _, slot := range guests.Removed(name, d.Applied, d.Config) {
+			_, isDisk := settings.Entries(d.Config.Values["disks"])[slot]
+			if len(d.Replaces) == 0 && !isDisk && slices.Contains(d.Config.List("boot_order"), slot) {
+				d.Diags.AddAttributeError(settings.At("boot_order"), "boot_order names "+slot+", which is removed", "Remove "+slot+" from boot_order too, or keep it in "+name+".")
+			}
+		}
+	}
 }

@@ -142,7 +142,7 @@ func (a *vmApply) finishTemplate(ctx context.Context) error {
 	if err := lifecycle.MakeTemplate(ctx, a.Client, a.Guest, a.Spend(), a.Progress(ctx)); err != nil {
 		return err
 	}
-	err = a.Configure(ctx, func(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
+	compare := func(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
 		w, err := a.wanted(config)
 		if err != nil {
 			return proxmox.ConfigUpdate{}, err
@@ -151,8 +151,13 @@ func (a *vmApply) finishTemplate(ctx context.Context) error {
 		if err == nil {
 			a.writePassword(&update)
 		}
+		a.writesDrive = setsDrive(update)
 		return update, err
-	})
+	}
+	err = a.Configure(ctx, compare)
+	if err == nil && a.writesDrive && !settings.IsNull(a.Config.Values["boot_order"]) {
+		err = a.Configure(ctx, compare) // PVE has appended the CD-ROM drive to the boot order.
+	}
 	a.Configured = err == nil
 	return err
 }
