@@ -24,6 +24,8 @@ type Options struct {
 	LedgerPool string
 	// Limits bounds what runs at once.
 	Limits Limits
+	// Aliases is nil where no other provider configuration is known.
+	Aliases Aliases
 }
 
 // What says how to reach a cluster. Nobody else is to have the rest of that package: its

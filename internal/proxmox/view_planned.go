@@ -12,6 +12,14 @@ type PlannedFile struct {
 	Replaces bool
 }
 
+// Aliases shares planned files among the provider configurations of one run, each of which is a
+// process of its own.
+type Aliases interface {
+	Plan(node, volid string)
+	Unplan(node, volid string)
+	IsPlanned(node, volid string) bool
+}
+
 func plannedPlace(node, volid string) viewPlace { return viewPlace{node: node, id: volid} }
 
 // PlanFile records that this run will create a file.
@@ -19,6 +27,9 @@ func (v *View) PlanFile(file PlannedFile) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.planned[plannedPlace(file.Node, file.VolID)] = file
+	if aliases := v.c.options.Aliases; aliases != nil {
+		aliases.Plan(file.Node, file.VolID)
+	}
 }
 
 // PlannedFile finds the file that this run will create for a node.
@@ -28,6 +39,9 @@ func (v *View) PlannedFile(node, volid string) (PlannedFile, bool) {
 	file, planned := v.planned[plannedPlace(node, volid)]
 	if !planned {
 		file, planned = v.planned[plannedPlace("", volid)]
+	}
+	if aliases := v.c.options.Aliases; !planned && aliases != nil && (aliases.IsPlanned(node, volid) || aliases.IsPlanned("", volid)) {
+		return PlannedFile{VolID: volid}, true
 	}
 	return file, planned
 }
@@ -39,4 +53,8 @@ func (v *View) UnplanFile(node, volid string) {
 	defer v.mu.Unlock()
 	delete(v.planned, plannedPlace(node, volid))
 	delete(v.planned, plannedPlace("", volid))
+	if aliases := v.c.options.Aliases; aliases != nil {
+		aliases.Unplan(node, volid)
+		aliases.Unplan("", volid)
+	}
 }
