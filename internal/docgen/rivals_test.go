@@ -14,7 +14,7 @@ var named = regexp.MustCompile("(data source|action|ephemeral|resource)|`(proxmo
 
 var folderOf = map[string]string{"data source": "data-sources", "action": "actions", "ephemeral": "ephemeral-resources", "resource": "resources"}
 
-// TestTablesNameAllThereIs holds the tables of the README and of the guide on rivals:
+// TestTablesNameAllThereIs checks the tables of resources by task and of other providers:
 // they name all that the provider has, and nothing else.
 func TestTablesNameAllThereIs(t *testing.T) {
 	t.Parallel()
@@ -25,7 +25,7 @@ func TestTablesNameAllThereIs(t *testing.T) {
 			there[folder+"/"+name] = folder != "list-resources" // Those have the names of resources.
 		}
 	}
-	for _, page := range []string{"README.md", "templates/guides/what-rivals-have.md"} {
+	for _, page := range []string{"templates/guides/resources-by-task.md", "templates/guides/what-rivals-have.md"} {
 		told := map[string]bool{}
 		for line := range strings.SplitSeq(readPage(t, page), "\n") {
 			if !strings.HasPrefix(line, "| ") {
