@@ -104,11 +104,16 @@ func after(calls ...call) func(*testing.T, *protocol.Lab) o {
 
 func creating(path string, params byhand.Params) call { return call{http.MethodPost, path, params} }
 
-
 // converge plans a configuration and applies it as the CLI does. The problem is why the plan
 // has refused it, or else what went wrong afterwards.
 func converge(t *testing.T, lab *protocol.Lab, kind string, object *protocol.Resource, config o) (accepted bool, problem string) {
 	t.Helper()
+	nextRun := func() {
+		if kind == "proxmox_volume" { // A run refuses a second plan of one name. Others save the login.
+			lab.NextRun(t)
+		}
+	}
+	nextRun()
 	plan, diagnostics := object.Plan(t, config)
 	if plan == nil {
 		return false, diagnostics.Errors().String()
@@ -132,6 +137,7 @@ func converge(t *testing.T, lab *protocol.Lab, kind string, object *protocol.Res
 			return true, "the apply fails: " + failed.String()
 		}
 	}
+	nextRun()
 	object.Refresh(t)
 	if plan, diagnostics = object.Plan(t, config); plan == nil {
 		return true, "the next plan fails: " + diagnostics.String()
