@@ -34,7 +34,7 @@ func NewResource(k *Kind) *Resource { return &Resource{framework.ResourceBase{Na
 
 // Schema describes the resource.
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
-	attributes := r.Kind.Settings.Attributes()
+	attributes := r.Kind.documented(&r.Kind.Settings).Attributes()
 	attributes["timeouts"] = timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true})
 	if r.Kind.Guests != nil {
 		attributes[framework.Reapply] = framework.ReapplyAttribute()

@@ -89,6 +89,28 @@ func replaced(g *settings.Group, at path.Path, types []string, planned, held map
 	return paths
 }
 
+// documented is a copy of a group whose descriptions say what forces replacement.
+func (k *Kind) documented(g *settings.Group) *settings.Group {
+	consequence := " forces replacement: the " + k.Noun + " is destroyed and recreated."
+	if k.IsAlways() {
+		consequence = " forces replacement of the resource."
+	}
+	copied := *g
+	copied.Settings, copied.Groups = slices.Clone(g.Settings), nil
+	for i := range copied.Settings {
+		if s := &copied.Settings[i]; s.Fixed && s.Source != settings.Reported {
+			s.Doc, s.Default = s.Description()+" Changing this"+consequence, settings.NoDefault
+		}
+	}
+	for _, sub := range g.Groups {
+		if sub = k.documented(sub); g == &k.Settings && slices.Contains(k.Types, sub.Name) {
+			sub.Doc += " Changing to or from this type" + consequence
+		}
+		copied.Groups = append(copied.Groups, sub)
+	}
+	return &copied
+}
+
 // meansSame reports whether two values of a setting give the same object: to write out its default changes nothing.
 func meansSame(s *settings.Setting, a, b attr.Value) bool {
 	isDefault := func(value attr.Value) bool {

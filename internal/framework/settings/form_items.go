@@ -24,7 +24,7 @@ func (f Items) Attribute(doc string, m mode) schema.Attribute {
 	attributes := map[string]schema.Attribute{}
 	for i := range f.Of.Settings {
 		s := &f.Of.Settings[i]
-		attributes[s.Name] = s.Form.Attribute(s.Doc, mode{required: s.Source == Required, optional: s.Source != Required})
+		attributes[s.Name] = s.Form.Attribute(s.Description(), mode{required: s.Source == Required, optional: s.Source != Required})
 	}
 	return schema.SetNestedAttribute{
 		Required: m.required, Optional: m.optional, Computed: m.computed, MarkdownDescription: doc, Validators: f.Validators,

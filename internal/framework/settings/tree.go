@@ -29,6 +29,9 @@ type Setting struct {
 	Place place
 	// Absent is what holds when PVE's configuration does not say; nil is null.
 	Absent attr.Value
+	// Default ends the sentence "Defaults to …" of the description in place of Absent, such as
+	// "the node's keyboard"; [NoDefault] leaves the sentence out.
+	Default string
 	// Imported is what a local setting holds after an import; nil is absent.
 	Imported attr.Value
 	// Source tells whose the value is.
@@ -163,7 +166,7 @@ func (s *Setting) keyIn(slotKey string) string {
 
 // attribute is the setting's schema.
 func (s *Setting) attribute() schema.Attribute {
-	return s.Form.Attribute(s.Doc, mode{
+	return s.Form.Attribute(s.Description(), mode{
 		required: s.Source == Required,
 		optional: s.Source != Required && s.Source != Reported,
 		computed: s.Source != Required && s.Source != Secret,

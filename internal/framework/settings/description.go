@@ -1,0 +1,41 @@
+package settings
+
+import (
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+)
+
+// NoDefault is the [Setting.Default] of a row whose Absent is no default that users should read.
+const NoDefault = "-"
+
+// Description is the setting's documentation with its default. A Doc that speaks of a default
+// itself gets no second sentence.
+func (s *Setting) Description() string {
+	value := s.Default
+	if value == "" && IsKnown(s.Absent) {
+		value = literal(s.Absent)
+	}
+	if value == "" || value == NoDefault || s.Source == Required || s.Source == Reported || strings.Contains(strings.ToLower(s.Doc), "default") {
+		return s.Doc
+	}
+	return s.Doc + " Defaults to " + value + "."
+}
+
+// literal is a value in Markdown; "" for an empty one.
+func literal(value attr.Value) string {
+	text := value.String()
+	switch v := value.(type) {
+	case types.String:
+		text = v.ValueString()
+	case types.Float64:
+		text = strings.TrimSuffix(strings.TrimRight(text, "0"), ".")
+	case types.Set, types.List:
+		text = strings.ReplaceAll(text, `","`, `", "`)
+	}
+	if text == "" || text == "[]" {
+		return ""
+	}
+	return "`" + text + "`"
+}
