@@ -1,7 +1,7 @@
-# Failed backups go to the operators.
+# Backups with warnings or errors go to the operators.
 resource "proxmox_notification_matcher" "backups" {
   name             = "backups"
   targets          = ["mail-to-root"]
   match_fields     = ["exact:type=vzdump"]
-  match_severities = ["error"]
+  match_severities = ["warning", "error"]
 }

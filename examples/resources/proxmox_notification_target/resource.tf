@@ -14,3 +14,24 @@ resource "proxmox_notification_target" "ops" {
     password_wo = var.mail_password
   }
 }
+
+variable "chat_token" {
+  type      = string
+  ephemeral = true
+}
+
+resource "proxmox_notification_target" "chat" {
+  name = "chat"
+
+  webhook = {
+    url    = "https://chat.example.com/api/messages"
+    method = "post"
+    body   = "{\"title\": {{ json title }}, \"text\": {{ json message }}}"
+    headers = {
+      Content-Type  = "application/json"
+      Authorization = "Bearer {{ secrets.token }}"
+    }
+    secrets_wo         = { token = var.chat_token }
+    secrets_wo_version = 1
+  }
+}
