@@ -23,7 +23,7 @@ func TestAllocatorExhausted(t *testing.T) {
 	if !errors.As(err, &exhausted) || created.Guest != (proxmox.Guest{}) {
 		t.Fatalf("got %+v, %v; want an ExhaustedError", created, err)
 	}
-	if *exhausted != (proxmox.ExhaustedError{Range: testRange, Used: 2, Highest: 10009}) {
+	if exhausted.Range.String() != testRange.String() || exhausted.Used != 2 || exhausted.Highest != 10009 || exhausted.Entry != "" {
 		t.Errorf("got %+v", *exhausted)
 	}
 	if want := "2 of its 10 ids are in use"; !strings.Contains(err.Error(), want) {
