@@ -1,8 +1,8 @@
 # A user with a token that may do what this configuration does, and nothing else. The
-# provider's other configuration, admin, makes them with the credentials of the environment,
-# which have to be allowed to manage roles, users and rights; all else is done with the new
-# token. The check says that it suffices, or names each privilege that is missing, before a
-# guest is made.
+# provider's other configuration, admin, creates them with the credentials in the environment,
+# which have to be allowed to manage roles, users and permissions; all else is done with the new
+# token. proxmox_connection reports each missing privilege before a
+# guest is created.
 
 terraform {
   required_providers {
@@ -48,7 +48,7 @@ provider "proxmox" {
   token_secret = proxmox_user_token.this.secret
 }
 
-# Guests are in one pool, on which the token has its rights.
+# Guests are in one pool, on which the token has its privileges.
 resource "proxmox_pool" "this" {
   provider = proxmox.admin
 
@@ -79,7 +79,7 @@ resource "proxmox_user" "this" {
   user_id = "${var.name}@pve"
 }
 
-# Without privilege separation the token has its user's rights, and needs none of its own.
+# Without privilege separation the token has its user's privileges, and needs none of its own.
 resource "proxmox_user_token" "this" {
   provider = proxmox.admin
 

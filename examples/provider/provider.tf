@@ -5,13 +5,13 @@ terraform {
 }
 
 provider "proxmox" {
-  endpoint           = "https://pve1.example.com"   # HTTPS only; :8006 is filled in
+  endpoint           = "https://pve1.example.com"   # HTTPS only; the port defaults to 8006
   fallback_endpoints = ["https://pve2.example.com"] # the same cluster, tried in order
   token_id           = "terraform@pve!ci"
-  token_secret_file  = "/run/secrets/pve-token" # read again when a call answers 401
+  token_secret_file  = "/run/secrets/pve-token" # read again after a 401 response
   ca_file            = "proxmox-ca.pem"
 
-  vmid_range = { first = 20000, last = 20999 } # nothing outside is ever changed
+  vmid_range = { first = 20000, last = 20999 } # the VMIDs of managed guests
 
   defaults = {
     node    = "pve1"
@@ -21,7 +21,7 @@ provider "proxmox" {
   }
 }
 
-# A full clone of the template 9000. What is left out stays as it is there.
+# A full clone of the template 9000. Omitted settings are inherited from it.
 resource "proxmox_vm" "web" {
   name     = "web-1"
   template = 9000

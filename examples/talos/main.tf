@@ -47,7 +47,7 @@ resource "proxmox_vm" "node" {
   network = { net0 = {} }
   seed    = { storage = var.storage.seeds, user_data = var.nodes[each.key] }
 
-  # Another release of Talos is installed by talosctl upgrade, and makes no other machine.
+  # Upgrade Talos with talosctl upgrade: a new image must not replace the VM.
   lifecycle {
     ignore_changes = [disks["scsi0"].import_from]
   }

@@ -1,10 +1,10 @@
 # A service that runs at one of two sites. Each site is a cluster of its own.
 #
-#   terraform apply                    the service runs at dc1, its stand-in at dc2 is stopped
-#   terraform apply -var active=dc2    dc1's VM is stopped, and proven so; then dc2's is started
+#   terraform apply                    the service runs at dc1, its standby at dc2 is stopped
+#   terraform apply -var active=dc2    dc1's VM is stopped and verified; then dc2's is started
 #
-# Nothing starts at dc2 before the fence at dc1 says that the VM there is stopped
-# and stays so. When dc1 cannot be asked, the apply stops there.
+# Nothing starts at dc2 before the fence at dc1 confirms that the VM there is stopped
+# and stays so. If dc1 is unreachable, the apply fails there.
 
 terraform {
   required_providers {
@@ -36,8 +36,8 @@ variable "sites" {
   sensitive = true
 }
 
-# The VM at dc1 was there before and is nobody's here: only its id, listed in the
-# fence scope, lets it be stopped.
+# The VM at dc1 is unmanaged: it can be stopped only because its id is listed in the
+# fence scope.
 provider "proxmox" {
   alias        = "dc1"
   endpoint     = var.sites["dc1"].endpoint
@@ -57,7 +57,7 @@ provider "proxmox" {
   defaults     = { node = "pve1", storage = "local-zfs" }
 }
 
-# Whether the copy of the stand-in's disks is good, see below.
+# Whether the replica of the standby's disks is up to date; see below.
 data "proxmox_replication" "erp" {
   provider = proxmox.dc2
   job      = "20001-0"

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"text/template/parse"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
@@ -40,10 +41,6 @@ func read(t *testing.T) *tfjson.ProviderSchema {
 func TestPagesAreComplete(t *testing.T) {
 	t.Parallel()
 
-	files := map[string]string{
-		"resources": "resource.tf", "data-sources": "data-source.tf", "actions": "action.tf", "list-resources": "list-resource.tfquery.hcl",
-		"ephemeral-resources": "ephemeral-resource.tf",
-	}
 	left := maps.Clone(pages)
 	for folder, names := range pagesOf(read(t)) {
 		for _, name := range names {
@@ -51,7 +48,7 @@ func TestPagesAreComplete(t *testing.T) {
 				t.Errorf("nothing says which privileges %s/%s needs", folder, name)
 			}
 			delete(left, folder+"/"+name)
-			if _, err := os.Stat(filepath.Join(root, "examples", folder, name, files[folder])); err != nil {
+			if _, err := os.Stat(filepath.Join(root, "examples", folder, name, exampleFiles[folder])); err != nil {
 				t.Errorf("%s/%s has no example: %s", folder, name, err)
 			}
 		}
@@ -104,16 +101,16 @@ func TestTemplates(t *testing.T) {
 	t.Parallel()
 
 	into := t.TempDir()
-	if err := run(t.Context(), filepath.Join(root, "templates"), into); err != nil {
+	if err := run(t.Context(), filepath.Join(root, "templates"), filepath.Join(root, "examples"), into); err != nil {
 		t.Fatal(err)
 	}
 	for file, says := range map[string][]string{
-		"resources/vm.md.tmpl":             {"VM.GuestAgent.Audit` (8: `VM.Monitor`)", "`create` may take 30m,", "where `cpu` is configured"},
-		"resources/firewall.md.tmpl":       {"`Sys.Modify` | `/nodes/{node}`", "The provider's `timeouts` bound"},
+		"resources/vm.md.tmpl":             {"VM.GuestAgent.Audit` (8: `VM.Monitor`)", "`30m` for `create`", "### Clone a template", "if `cpu` is configured"},
+		"resources/firewall.md.tmpl":       {"`Sys.Modify` | `/nodes/{node}`", "Set with the provider's `timeouts`", `subcategory: "Network and firewall"`},
 		"data-sources/storage.md.tmpl":     {"`Datastore.Audit`"},
-		"data-sources/guest_probe.md.tmpl": {"`timeout` bounds the probe"},
-		"actions/vm_power.md.tmpl":         {"`VM.PowerMgmt`", "Terraform 1.14", "`timeout` bounds it, 10m"},
-		"list-resources/vm.md.tmpl":        {"vms.list", "terraform query", "`timeouts.read` bounds it: 5m"},
+		"data-sources/guest_probe.md.tmpl": {"`timeout` limits the probe"},
+		"actions/vm_power.md.tmpl":         {"`VM.PowerMgmt`", "Terraform 1.14", "defaults to `10m"},
+		"list-resources/vm.md.tmpl":        {"vms.list", "terraform query", "defaults to `5m`"},
 	} {
 		content, err := os.ReadFile(filepath.Join(into, "templates", file))
 		if err != nil {
@@ -124,8 +121,14 @@ func TestTemplates(t *testing.T) {
 				t.Errorf("%s does not say %q", file, text)
 			}
 		}
-		if bytes.Contains(content, []byte(strings.TrimSpace(privilegesHere))) || bytes.Contains(content, []byte(strings.TrimSpace(timeoutsHere))) {
-			t.Errorf("%s has a place left to be filled", file)
+		if bytes.Contains(content, []byte("<!-- ")) {
+			t.Errorf("%s has a placeholder left", file)
+		}
+		if schema := bytes.Index(content, []byte(".SchemaMarkdown")); schema < 0 || schema > bytes.Index(content, []byte("## Privileges")) {
+			t.Errorf("%s does not have its privileges after its schema", file)
+		}
+		if _, err := (&parse.Tree{Mode: parse.SkipFuncCheck}).Parse(string(content), "", "", map[string]*parse.Tree{}); err != nil {
+			t.Errorf("%s: %v", file, err)
 		}
 	}
 }

@@ -40,7 +40,7 @@ func writeExample(examples string, kind *objects.Kind) error {
 	width := 0
 	for _, attribute := range names {
 		if values[attribute] == "" {
-			return fmt.Errorf("%s does not say its %s as a plain text", address, attribute)
+			return fmt.Errorf("%s must set %s to a string literal", address, attribute)
 		}
 		id = strings.Replace(id, "{"+attribute+"}", values[attribute], 1)
 		width = max(width, len(attribute))

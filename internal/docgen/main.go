@@ -1,6 +1,7 @@
-// Command docgen prepares what tfplugindocs makes the documentation of: the
-// schema as `terraform providers schema -json` prints it, and the templates with
-// the privileges that each page needs. It also writes the examples that follow from others.
+// Command docgen prepares the input of tfplugindocs: the schema as
+// `terraform providers schema -json` prints it, and a template for each page with its
+// subcategory, titled examples, privileges and timeouts. It also writes the import and
+// list examples of cluster objects.
 //
 // The schema comes from the provider's server itself: a CLI prints only what it
 // knows, and an older one knows no actions and no list resources.
@@ -21,12 +22,12 @@ const address = "registry.terraform.io/hashicorp/proxmox"
 
 func main() {
 	if len(os.Args) != 4 {
-		fmt.Fprintln(os.Stderr, "usage: docgen <templates> <examples> <folder to write to>")
+		fmt.Fprintln(os.Stderr, "usage: docgen <templates> <examples> <output directory>")
 		os.Exit(2)
 	}
 	err := writeExamples(os.Args[2])
 	if err == nil {
-		err = run(context.Background(), os.Args[1], os.Args[3])
+		err = run(context.Background(), os.Args[1], os.Args[2], os.Args[3])
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "docgen:", err)
@@ -35,7 +36,7 @@ func main() {
 }
 
 // run writes schema.json and templates/ into a folder.
-func run(ctx context.Context, templates, into string) error {
+func run(ctx context.Context, templates, examples, into string) error {
 	schemas, err := readSchemas(ctx, provider.Serve(ctx, "docs"))
 	if err != nil {
 		return err
@@ -49,5 +50,5 @@ func run(ctx context.Context, templates, into string) error {
 	if err := os.WriteFile(filepath.Join(into, "schema.json"), document, 0o600); err != nil {
 		return err
 	}
-	return writeTemplates(templates, filepath.Join(into, "templates"), pagesOf(schemas))
+	return writeTemplates(templates, examples, filepath.Join(into, "templates"), schemas)
 }

@@ -24,10 +24,10 @@ type page struct {
 }
 
 var (
-	readsBridges  = privileges.Need{Path: "/sdn/zones/localnetwork/{bridge}", Privilege: "SDN.Audit", Why: "see the bridge; SDN.Use does too"}
-	readsNodes    = privileges.Need{Path: "/nodes/{node}", Privilege: "Sys.Audit", Why: "see the node's clock"}
-	readsHA       = privileges.Need{Path: "/", Privilege: "Sys.Audit", Why: "see what the HA manager does"}
-	readsStorages = privileges.Need{Path: "/storage/{storage}", Privilege: "Datastore.Audit", Why: "see the storage; Datastore.AllocateSpace does too"}
+	readsBridges  = privileges.Need{Path: "/sdn/zones/localnetwork/{bridge}", Privilege: "SDN.Audit", Why: "see the bridge (SDN.Use also works)"}
+	readsNodes    = privileges.Need{Path: "/nodes/{node}", Privilege: "Sys.Audit", Why: "read the node's clock"}
+	readsHA       = privileges.Need{Path: "/", Privilege: "Sys.Audit", Why: "read the HA manager's status"}
+	readsStorages = privileges.Need{Path: "/storage/{storage}", Privilege: "Datastore.Audit", Why: "see the storage (Datastore.AllocateSpace also works)"}
 	readsGuest    = privileges.Need{Path: "/vms/{vmid}", Privilege: "VM.Audit", Why: "read the guest"}
 	readsTemplate = privileges.Need{Path: "/vms/{template}", Privilege: "VM.Audit", Why: "read the template"}
 )
@@ -62,11 +62,11 @@ var pages = map[string]page{
 	},
 	"resources/proxmox_fence_action": {
 		capabilities: fencing,
-		timeouts:     "`timeout` bounds the fence, and its lifting. A refresh may take as long as the provider's `timeouts` allow for `read`.",
+		timeouts:     "`timeout` limits fencing and unfencing. The provider's `timeouts.read` limits a refresh.",
 	},
 	"resources/proxmox_firewall": {
 		capabilities: []string{"firewall", "firewall.node", "firewall.cluster"},
-		timeouts:     "The provider's `timeouts` bound each operation: " + defaults() + " unless they say otherwise.",
+		timeouts:     "Set with the provider's `timeouts`. The defaults are " + defaults() + ".",
 	},
 	"resources/proxmox_image":     {capabilities: []string{"image", "image.url"}},
 	"resources/proxmox_seed_iso":  {capabilities: []string{"seed_iso"}},
@@ -89,7 +89,7 @@ var pages = map[string]page{
 	"data-sources/proxmox_firewall_log": {capabilities: []string{"firewall.log", "firewall.node-log"}},
 	"data-sources/proxmox_guest_probe": {
 		capabilities: []string{"probe.agent-ping", "probe.service"},
-		timeouts:     "`timeout` bounds the probe.",
+		timeouts:     "`timeout` limits the probe.",
 	},
 	"data-sources/proxmox_guests":      {capabilities: []string{"vms.list", "vm.nics"}},
 	"data-sources/proxmox_ha":          {reads: []privileges.Need{readsHA}},
@@ -111,22 +111,22 @@ var pages = map[string]page{
 
 	"actions/proxmox_fence":           {capabilities: fencing},
 	"actions/proxmox_container_power": {capabilities: []string{"vm.start"}},
-	"actions/proxmox_backup":          {capabilities: []string{"backup", "backup.prune"}, timeouts: "`timeout` bounds the backup."},
-	"actions/proxmox_migrate":         {capabilities: []string{"vm.migrate", "container.migrate"}, timeouts: "`timeout` bounds the migration."},
-	"actions/proxmox_rollback":        {capabilities: []string{"snapshot.rollback"}, timeouts: "`timeout` bounds the rollback."},
+	"actions/proxmox_backup":          {capabilities: []string{"backup", "backup.prune"}, timeouts: "`timeout` limits the backup."},
+	"actions/proxmox_migrate":         {capabilities: []string{"vm.migrate", "container.migrate"}, timeouts: "`timeout` limits the migration."},
+	"actions/proxmox_rollback":        {capabilities: []string{"snapshot.rollback"}, timeouts: "`timeout` limits the rollback."},
 	"actions/proxmox_vm_power":        {capabilities: []string{"vm.start", "vm.stop"}},
 }
 
 // privileges is the section of that name, from the table of capabilities.
 func (p page) privileges() (string, error) {
 	if len(p.capabilities)+len(p.reads) == 0 {
-		return "## Privileges\n\nIt takes none.\n", nil
+		return "## Privileges\n\nNone are required.\n", nil
 	}
 	var b strings.Builder
-	b.WriteString("## Privileges\n\nWhat the token needs, by the names of Proxmox VE 9; where 8 has another one it stands in parentheses. " +
-		"[Tokens and privileges](../guides/tokens-and-privileges.md) tells how to grant it, and what the braces mean. " +
-		"In bold stand the capabilities, by the names that `proxmox_connection` takes; what one needs like one above it is not repeated.\n\n" +
-		"| Privilege | on | to |\n|---|---|---|\n")
+	b.WriteString("## Privileges\n\nThe API token needs these privileges. The names are those of Proxmox VE 9; those of version 8 are in parentheses where they differ. " +
+		"[Tokens and privileges](../guides/tokens-and-privileges.md) explains how to grant them, and the placeholders in braces. " +
+		"Bold rows are capability names for `proxmox_connection`. A privilege is listed only under the first capability that needs it.\n\n" +
+		"| Privilege | Path | Needed to |\n|---|---|---|\n")
 	type right struct{ path, privilege string }
 	shown := map[right]bool{}
 	for _, name := range p.capabilities {
@@ -143,7 +143,7 @@ func (p page) privileges() (string, error) {
 		}
 	}
 	if len(p.reads) > 0 && len(p.capabilities) > 0 {
-		b.WriteString("| **to read** | | What may not be read is left out |\n")
+		b.WriteString("| **Reading** | | Anything that the token cannot read is omitted |\n")
 	}
 	for _, need := range p.reads {
 		b.WriteString(row(need))
@@ -154,7 +154,7 @@ func (p page) privileges() (string, error) {
 func row(need privileges.Need) string {
 	privilege, why := "`"+need.Privilege+"`"+need.In8(), need.Why
 	if need.Only != "" {
-		why += ", where `" + need.Only + "` is configured"
+		why += ", if `" + need.Only + "` is configured"
 	}
 	return fmt.Sprintf("| %s | `%s` | %s |\n", privilege, need.Path, why)
 }

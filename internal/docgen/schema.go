@@ -27,9 +27,6 @@ func readSchemas(ctx context.Context, server tfprotov6.ProviderServer) (*tfjson.
 	if err := firstError(slices.Concat(all.Diagnostics, identities.Diagnostics)); err != nil {
 		return nil, err
 	}
-	if len(all.Functions) > 0 {
-		return nil, errors.New("the provider has functions, which are not written yet")
-	}
 	found := &tfjson.ProviderSchema{
 		ResourceSchemas: map[string]*tfjson.Schema{}, DataSourceSchemas: map[string]*tfjson.Schema{}, ListResourceSchemas: map[string]*tfjson.Schema{},
 		EphemeralResourceSchemas: map[string]*tfjson.Schema{}, ActionSchemas: map[string]*tfjson.ActionSchema{}, ResourceIdentitySchemas: map[string]*tfjson.IdentitySchema{},
@@ -58,6 +55,12 @@ func readSchemas(ctx context.Context, server tfprotov6.ProviderServer) (*tfjson.
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 		found.ActionSchemas[name] = &tfjson.ActionSchema{Block: schema.Block}
+	}
+	found.Functions = map[string]*tfjson.FunctionSignature{}
+	for name, each := range all.Functions {
+		if found.Functions[name], err = newFunction(each); err != nil {
+			return nil, fmt.Errorf("function %s: %w", name, err)
+		}
 	}
 	for name, each := range identities.IdentitySchemas {
 		if found.ResourceIdentitySchemas[name], err = newIdentity(each); err != nil {

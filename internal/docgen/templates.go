@@ -5,30 +5,45 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path"
 	"path/filepath"
 	"strings"
+
+	tfjson "github.com/hashicorp/terraform-json"
 
 	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/framework/fences"
 )
 
-// What a template has in place of a section that is generated, on a line of its
-// own.
+// Placeholders in a page's template for what is generated.
 const (
-	privilegesHere = "<!-- privileges -->\n"
-	timeoutsHere   = "<!-- timeouts -->\n"
+	subcategoryHere = "<!-- subcategory -->"
+	summaryHere     = "<!-- summary -->"
+	openingHere     = "<!-- opening -->"
+	examplesHere    = "<!-- examples -->"
+	detailsHere     = "<!-- details -->\n\n"
+	privilegesHere  = "<!-- privileges -->\n"
+	timeoutsHere    = "<!-- timeouts -->\n"
 )
+
+// exampleFiles are the names of the first example by the folder of a page.
+var exampleFiles = map[string]string{
+	"resources": "resource.tf", "data-sources": "data-source.tf", "actions": "action.tf", "list-resources": "list-resource.tfquery.hcl",
+	"ephemeral-resources": "ephemeral-resource.tf",
+}
 
 // writeTemplates copies the templates, and completes the one of each page: its
 // own, or a copy of the one for all of its kind.
-func writeTemplates(from, to string, all map[string][]string) error {
+func writeTemplates(from, examples, to string, schemas *tfjson.ProviderSchema) error {
 	if err := os.CopyFS(to, os.DirFS(from)); err != nil {
 		return err
 	}
-	for folder, names := range all {
+	for folder, names := range pagesOf(schemas) {
 		for _, name := range names {
-			if err := writePage(to, folder, name); err != nil {
+			sections, err := sectionsOf(folder, name, descriptionOf(schemas, folder, name), examples)
+			if err == nil {
+				err = writePage(to, folder, name, sections)
+			}
+			if err != nil {
 				return fmt.Errorf("%s/%s: %w", folder, name, err)
 			}
 		}
@@ -36,7 +51,40 @@ func writeTemplates(from, to string, all map[string][]string) error {
 	return nil
 }
 
-func writePage(to, folder, name string) error {
+func descriptionOf(s *tfjson.ProviderSchema, folder, name string) string {
+	if folder == "actions" {
+		return s.ActionSchemas[name].Block.Description
+	}
+	return map[string]map[string]*tfjson.Schema{
+		"resources": s.ResourceSchemas, "data-sources": s.DataSourceSchemas, "list-resources": s.ListResourceSchemas, "ephemeral-resources": s.EphemeralResourceSchemas,
+	}[folder][name].Block.Description
+}
+
+// sectionsOf returns what is generated for a page, by placeholder.
+func sectionsOf(folder, name, description, examples string) (map[string]string, error) {
+	about, known := pageOf(folder + "/" + name)
+	if !known {
+		return nil, errors.New("its privileges are not listed in internal/docgen/privileges.go")
+	}
+	privileges, errPrivileges := about.privileges()
+	subcategory, errSubcategory := subcategoryOf(name)
+	shown, errExamples := examplesIn(filepath.Join(examples, folder, name), exampleFiles[folder])
+	opening, details := splitDescription(description)
+	if details != "" {
+		details = "## How it works\n\n" + verbatim(details) + "\n\n"
+	}
+	return map[string]string{
+		subcategoryHere: subcategory,
+		summaryHere:     fmt.Sprintf(`{{ %q | plainmarkdown | trimspace | prefixlines "  " }}`, opening),
+		openingHere:     verbatim(opening),
+		examplesHere:    verbatim(shown),
+		detailsHere:     details,
+		privilegesHere:  privileges,
+		timeoutsHere:    about.limits(folder),
+	}, errors.Join(errPrivileges, errSubcategory, errExamples)
+}
+
+func writePage(to, folder, name string, sections map[string]string) error {
 	file := filepath.Join(to, folder, strings.TrimPrefix(name, "proxmox_")+".md.tmpl")
 	template, err := os.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -45,32 +93,17 @@ func writePage(to, folder, name string) error {
 	if err != nil {
 		return err
 	}
-	complete, err := complete(string(template), folder+"/"+name)
-	if err != nil {
-		return err
+	complete := string(template)
+	for placeholder, section := range sections {
+		if strings.Count(complete, placeholder) != 1 {
+			return fmt.Errorf("its template must contain %q once", strings.TrimSpace(placeholder))
+		}
+		complete = strings.Replace(complete, placeholder, section, 1)
 	}
 	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
 		return err
 	}
 	return os.WriteFile(file, []byte(complete), 0o600)
-}
-
-// complete puts the sections that are generated into a page's template.
-func complete(template, name string) (string, error) {
-	about, known := pageOf(name)
-	if !known {
-		return "", errors.New("nothing says which privileges it needs")
-	}
-	for _, place := range []string{privilegesHere, timeoutsHere} {
-		if strings.Count(template, place) != 1 {
-			return "", fmt.Errorf("its template has no line %q", strings.TrimSpace(place))
-		}
-	}
-	privileges, err := about.privileges()
-	if err != nil {
-		return "", err
-	}
-	return strings.NewReplacer(privilegesHere, privileges, timeoutsHere, about.limits(path.Dir(name))).Replace(template), nil
 }
 
 // limits is the section on timeouts of a page in that folder.
@@ -80,18 +113,18 @@ func (p page) limits(folder string) string {
 	case p.timeouts != "":
 		return head + p.timeouts + "\n"
 	case folder == "resources":
-		return head + defaults() + ". The resource's `timeouts` change that, and for all resources the provider's.\n"
+		return head + "The defaults are " + defaults() + ". Override them with `timeouts` on the resource, or on the provider for all resources.\n"
 	case folder == "actions":
-		return head + fmt.Sprintf("`timeout` bounds it, %s unless given; the provider's `timeouts` do not.\n", fences.DefaultTimeout)
+		return head + fmt.Sprintf("Set with `timeout`, which defaults to `%s`. The provider's `timeouts` do not apply.\n", fences.DefaultTimeout)
 	default:
-		return head + fmt.Sprintf("The provider's `timeouts.read` bounds it: %s unless set.\n", short(framework.DefaultTimeouts().Read))
+		return head + fmt.Sprintf("Set with the provider's `timeouts.read`, which defaults to `%s`.\n", short(framework.DefaultTimeouts().Read))
 	}
 }
 
 // defaults are the timeouts of resources.
 func defaults() string {
 	t := framework.DefaultTimeouts()
-	return fmt.Sprintf("`create` may take %s, `read` %s, `update` %s and `delete` %s", short(t.Create), short(t.Read), short(t.Update), short(t.Delete))
+	return fmt.Sprintf("`%s` for `create`, `%s` for `read`, `%s` for `update` and `%s` for `delete`", short(t.Create), short(t.Read), short(t.Update), short(t.Delete))
 }
 
 // short is a duration without its zeros: 30m.

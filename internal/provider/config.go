@@ -91,7 +91,7 @@ func (s *settings) splitToken(options *proxmox.Options, diags *diag.Diagnostics)
 	}
 	for _, other := range []*setting{s.tokenID, s.tokenSecret, s.tokenSecretFile} {
 		if other.given() {
-			s.token.fail(diags, fmt.Sprintf("holds the token's id and secret, and %s is set too; keep one of the two forms", other.name()))
+			s.token.fail(diags, fmt.Sprintf("contains the token's id and secret, and %s is set too; keep one of the two forms", other.name()))
 			return
 		}
 	}
@@ -294,7 +294,7 @@ func (s *setting) fail(diags *diag.Diagnostics, problem string) {
 	detail := fmt.Sprintf("%s: %s.", s.name(), strings.TrimSuffix(problem, "."))
 	switch {
 	case s.fromEnv:
-		detail += fmt.Sprintf("\n\nThe value comes from the environment variable %s, which stands in for the attribute %s.", s.env, s.at)
+		detail += fmt.Sprintf("\n\nThe value comes from the environment variable %s, which sets the attribute %s.", s.env, s.at)
 	case !s.given() && s.env != "" && !s.at.Equal(path.Root("headers")):
 		detail += fmt.Sprintf("\n\nSet it in the provider block, or %s in the environment.", s.env)
 	}

@@ -97,7 +97,7 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	warnReadable("client_key_file", options.ClientKeyFile, &resp.Diagnostics)
 	warnReadable("password_file", options.PasswordFile, &resp.Diagnostics)
 	if err := client.CheckSignIn(ctx); err != nil {
-		framework.AddError(&resp.Diagnostics, "sign in to Proxmox VE", err)
+		framework.AddError(&resp.Diagnostics, "log in to Proxmox VE", err)
 		return
 	}
 	data.Client = client
@@ -115,7 +115,7 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 func unknownAttributes(config tfsdk.Config, diags *diag.Diagnostics) []string {
 	attributes := map[string]tftypes.Value{}
 	if err := config.Raw.As(&attributes); err != nil {
-		diags.AddError("Unreadable provider configuration", err.Error())
+		diags.AddError("Cannot read the provider configuration", err.Error())
 		return nil
 	}
 	var unknown []string
@@ -135,8 +135,8 @@ func warnReadable(attribute, file string, diags *diag.Diagnostics) {
 		return
 	}
 	if info, err := os.Stat(file); err == nil && info.Mode().Perm()&0o004 != 0 {
-		diags.AddAttributeWarning(path.Root(attribute), "Everybody on this machine can read the secret",
-			fmt.Sprintf("%s is readable for all its users. Keep it for the one who runs the provider: chmod 600 %[1]s", file))
+		diags.AddAttributeWarning(path.Root(attribute), "The secret's file is world-readable",
+			fmt.Sprintf("Every user of this machine can read %s. Restrict it to the user who runs Terraform: chmod 600 %[1]s", file))
 	}
 }
 
@@ -145,6 +145,6 @@ func warnInsecure(options proxmox.Options, diags *diag.Diagnostics) {
 		return
 	}
 	diags.AddAttributeWarning(path.Root("insecure"), "The node's certificate is not verified",
-		"Whoever sits between here and the node can read the API token and act with it. Name the cluster's CA (ca_file or ca_pem; "+
+		"With insecure = true, a man-in-the-middle can read and use the API token. Set the cluster's CA (ca_file or ca_pem; "+
 			"a node keeps it in /etc/pve/pve-root-ca.pem) or the certificate's SHA-256 fingerprint (tls_fingerprint) instead.")
 }

@@ -19,20 +19,20 @@ import (
 // does not set may come from the environment.
 func (p *proxmoxProvider) Schema(_ context.Context, _ provider.SchemaRequest, resp *provider.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Manages virtual machines, containers, seed images and firewalls on [Proxmox VE](https://www.proxmox.com/proxmox-ve) 8.4 and 9 through its API. " +
-			"A guest that the provider did not make is never changed or deleted, unless it was adopted by an `adopt:` import; " +
-			"fencing alone reaches others, and those only that `fence_scope` lists.\n\n" +
-			"Everything but `fence_scope` can also be set in the environment; what the block sets wins.",
+		MarkdownDescription: "Manages [Proxmox VE](https://www.proxmox.com/proxmox-ve) 8.4 and 9 through its API: virtual machines, containers, images, storage, networks, firewalls, backups, high availability, users and certificates.\n\n" +
+			"The provider changes or destroys only guests that it created, or that you adopted with an `adopt:` import. " +
+			"There are two exceptions: fencing acts on what `fence_scope` lists, and `proxmox_replication_job` replicates the guest that it names.\n\n" +
+			"Every setting except `fence_scope` has an environment variable. The provider block takes precedence.",
 		Attributes: map[string]schema.Attribute{
 			"endpoint": schema.StringAttribute{
 				Optional: true,
-				MarkdownDescription: "The node to talk to, `https://host` or `https://host:port`; the port defaults to 8006. It may end in `/api2/json`. " +
+				MarkdownDescription: "The API endpoint of a node, `https://host` or `https://host:port`; the port defaults to 8006. It may end in `/api2/json`. " +
 					"Behind a reverse proxy it may have a path, such as `https://proxy.example.com/pve`; the port then defaults to 443. " +
 					"Environment: `PROXMOX_ENDPOINT`.",
 			},
 			"fallback_endpoints": schema.ListAttribute{
 				Optional: true, ElementType: types.StringType,
-				MarkdownDescription: "Further nodes of the same cluster, tried in order while those before them cannot be reached. " +
+				MarkdownDescription: "Endpoints of other nodes of the same cluster, tried in order when `endpoint` is unreachable. " +
 					"Environment: `PROXMOX_FALLBACK_ENDPOINTS`, separated by commas.",
 			},
 			"report_inherited_values": schema.BoolAttribute{
@@ -42,22 +42,22 @@ func (p *proxmoxProvider) Schema(_ context.Context, _ provider.SchemaRequest, re
 			},
 			"insecure": schema.BoolAttribute{
 				Optional: true,
-				MarkdownDescription: "Accept any certificate. Each run warns of it. Excludes `ca_file`, `ca_pem` and `tls_fingerprint`. " +
+				MarkdownDescription: "Skip TLS certificate verification, with a warning in each run. Defaults to `false`. Conflicts with `ca_file`, `ca_pem` and `tls_fingerprint`. " +
 					"Environment: `PROXMOX_INSECURE`.",
 			},
 			"ca_file": schema.StringAttribute{
 				Optional: true,
 				MarkdownDescription: "A PEM file with the CA that signed the nodes' certificates, such as a node's `/etc/pve/pve-root-ca.pem`. " +
-					"Without any of `ca_file`, `ca_pem`, `tls_fingerprint` and `insecure` the system's roots are trusted. Environment: `PROXMOX_CA_FILE`.",
+					"Without `ca_file`, `ca_pem`, `tls_fingerprint` or `insecure`, the system's root CAs are trusted. Environment: `PROXMOX_CA_FILE`.",
 			},
 			"ca_pem": schema.StringAttribute{
 				Optional:            true,
-				MarkdownDescription: "The same CA as text. Environment: `PROXMOX_CA_PEM`.",
+				MarkdownDescription: "The CA certificate in PEM, instead of `ca_file`. Environment: `PROXMOX_CA_PEM`.",
 			},
 			"tls_fingerprint": schema.StringAttribute{
 				Optional: true,
 				MarkdownDescription: "The SHA-256 fingerprint of the node's own certificate, in hexadecimal with or without colons, as `pvenode cert info` shows it. " +
-					"Each node has a certificate of its own: with `fallback_endpoints` give those of all, separated by commas. " +
+					"Each node has its own certificate: with `fallback_endpoints`, list all fingerprints, separated by commas. " +
 					"Environment: `PROXMOX_TLS_FINGERPRINT`.",
 			},
 			"token_id": schema.StringAttribute{
@@ -66,40 +66,40 @@ func (p *proxmoxProvider) Schema(_ context.Context, _ provider.SchemaRequest, re
 			},
 			"token_secret": schema.StringAttribute{
 				Optional: true, Sensitive: true,
-				MarkdownDescription: "The API token's secret, the UUID that PVE shows once. Excludes `token_secret_file`. Environment: `PROXMOX_TOKEN_SECRET`.",
+				MarkdownDescription: "The API token's secret, the UUID that PVE shows once. Conflicts with `token_secret_file`. Environment: `PROXMOX_TOKEN_SECRET`.",
 			},
 			"token_secret_file": schema.StringAttribute{
 				Optional: true,
-				MarkdownDescription: "A file that holds the secret. It is read again when a call is answered with 401, so that a secret can be " +
+				MarkdownDescription: "A file that contains the token's secret. It is read again after a 401 response, so the secret can be " +
 					"rotated while the provider runs. Environment: `PROXMOX_TOKEN_SECRET_FILE`.",
 			},
 			"token": schema.StringAttribute{
 				Optional: true, Sensitive: true,
-				MarkdownDescription: "Id and secret in one text, `user@realm!name=secret`, instead of `token_id` and `token_secret`. Environment: `PROXMOX_TOKEN`.",
+				MarkdownDescription: "The token's id and secret in one string, `user@realm!name=secret`, instead of `token_id` and `token_secret`. Environment: `PROXMOX_TOKEN`.",
 			},
 			"username": schema.StringAttribute{
 				Optional: true,
-				MarkdownDescription: "A user, `user@realm`, to sign in with a password instead of a token. An account with a second factor cannot be used: " +
-					"give it a token. Environment: `PROXMOX_USERNAME`.",
+				MarkdownDescription: "A user, `user@realm`, to log in with a password instead of an API token. An account with two-factor authentication cannot log in: " +
+					"create a token for it. Environment: `PROXMOX_USERNAME`.",
 			},
 			"password": schema.StringAttribute{
 				Optional: true, Sensitive: true,
-				MarkdownDescription: "The user's password. Like all of the provider block it is in no state; better still, leave it to the environment, " +
-					"to `password_file` or to an ephemeral value. Environment: `PROXMOX_PASSWORD`.",
+				MarkdownDescription: "The user's password. Provider settings are never stored in the state. To keep it out of saved plans too, use the environment variable, " +
+					"`password_file` or an ephemeral value. Environment: `PROXMOX_PASSWORD`.",
 			},
 			"password_file": schema.StringAttribute{
 				Optional: true,
-				MarkdownDescription: "A file that holds the password. It is read again when a new sign-in is needed. " +
+				MarkdownDescription: "A file that contains the password. It is read again at each login. " +
 					"Environment: `PROXMOX_PASSWORD_FILE`.",
 			},
 			"cluster": schema.StringAttribute{
 				Optional: true,
-				MarkdownDescription: "The cluster's name, or `standalone:<node>` for a node without a cluster. Each endpoint is checked before its first use, " +
-					"so that a configuration pointed at another cluster is stopped before it does anything. Needs `Sys.Audit` on `/`. Environment: `PROXMOX_CLUSTER`.",
+				MarkdownDescription: "The expected cluster name, or `standalone:<node>` for a node without a cluster. Each endpoint is checked before its first use, " +
+					"so a configuration that points at the wrong cluster fails before it changes anything. Requires `Sys.Audit` on `/`. Environment: `PROXMOX_CLUSTER`.",
 			},
 			"vmid_range": rangeAttribute("The VMIDs of the guests that the provider manages. It creates, changes and destroys VMs and containers only inside this range. " +
 				"Required by every resource that creates guests. Templates must be outside it, or listed in `except`. Environment: `PROXMOX_VMID_RANGE`, such as `20000-20999`."),
-			"template_range": rangeAttribute("The ids that templates made here get, a hard boundary for them. It has no id in common with `vmid_range`. " +
+			"template_range": rangeAttribute("The VMIDs of the templates that the provider manages. It creates, changes and destroys templates only inside this range, which must not overlap `vmid_range`. " +
 				"Required by `proxmox_template`. Environment: `PROXMOX_TEMPLATE_RANGE`, such as `9000-9099`."),
 			"defaults":    defaultsAttribute(),
 			"limits":      limitsAttribute(),
@@ -145,11 +145,11 @@ func rangeAttribute(description string) schema.Attribute {
 		Attributes: map[string]schema.Attribute{
 			"first": schema.Int64Attribute{
 				Required: true, Validators: []validator.Int64{framework.VMID()},
-				MarkdownDescription: "The lowest id.",
+				MarkdownDescription: "The lowest VMID.",
 			},
 			"last": schema.Int64Attribute{
 				Required: true, Validators: []validator.Int64{framework.VMID()},
-				MarkdownDescription: "The highest id.",
+				MarkdownDescription: "The highest VMID.",
 			},
 			"except": schema.SetAttribute{
 				Optional: true, ElementType: types.Int64Type,
@@ -164,23 +164,23 @@ func rangeAttribute(description string) schema.Attribute {
 func defaultsAttribute() schema.Attribute {
 	return schema.SingleNestedAttribute{
 		Optional:            true,
-		MarkdownDescription: "What resources use that do not say otherwise.",
+		MarkdownDescription: "Default node, storage, bridge and pool, for resources that do not set their own.",
 		Attributes: map[string]schema.Attribute{
 			"node": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{framework.NodeName()},
-				MarkdownDescription: "The node that guests are made on. Environment: `PROXMOX_NODE`.",
+				MarkdownDescription: "The default node for new guests. Environment: `PROXMOX_NODE`.",
 			},
 			"storage": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{framework.StorageName()},
-				MarkdownDescription: "The storage that disks are put on. Environment: `PROXMOX_STORAGE`.",
+				MarkdownDescription: "The default storage for new disks. Environment: `PROXMOX_STORAGE`.",
 			},
 			"bridge": schema.StringAttribute{
 				Optional:            true,
-				MarkdownDescription: "The bridge that new network devices are attached to; those of a clone keep the template's unless they name one. Environment: `PROXMOX_BRIDGE`.",
+				MarkdownDescription: "The default bridge for new network devices. A clone's devices keep the template's bridge, unless they set one. Environment: `PROXMOX_BRIDGE`.",
 			},
 			"pool": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{framework.PoolName()},
-				MarkdownDescription: "The pool that guests are put into. Environment: `PROXMOX_POOL`.",
+				MarkdownDescription: "The default resource pool for guests. Environment: `PROXMOX_POOL`.",
 			},
 		},
 	}
@@ -198,12 +198,12 @@ func limitsAttribute() schema.Attribute {
 	}
 	return schema.SingleNestedAttribute{
 		Optional:            true,
-		MarkdownDescription: "How much runs at once.",
+		MarkdownDescription: "Concurrency limits.",
 		Attributes: map[string]schema.Attribute{
-			"requests": limit("Requests in flight (16 unless given). Environment: `PROXMOX_LIMIT_REQUESTS`."),
-			"tasks_per_node": limit("Heavy tasks, such as clones, that run on one node. Unless given, none waits until Proxmox VE shows that there are too many, by locks that " +
-				"cannot be had in time or workers that do not start; then half as many run, and more again as they succeed. Environment: `PROXMOX_LIMIT_TASKS_PER_NODE`."),
-			"tasks_per_storage": limit("Heavy tasks that use one storage; unless given, as for a node. Environment: `PROXMOX_LIMIT_TASKS_PER_STORAGE`."),
+			"requests": limit("Maximum number of concurrent API requests. Defaults to `16`. Environment: `PROXMOX_LIMIT_REQUESTS`."),
+			"tasks_per_node": limit("Maximum number of concurrent heavy tasks, such as clones, on one node. Defaults to an adaptive limit: none at first, halved when Proxmox VE times out " +
+				"on a lock or fails to start a worker, and raised again as tasks succeed. Environment: `PROXMOX_LIMIT_TASKS_PER_NODE`."),
+			"tasks_per_storage": limit("Maximum number of concurrent heavy tasks on one storage. Defaults to the same adaptive limit. Environment: `PROXMOX_LIMIT_TASKS_PER_STORAGE`."),
 		},
 	}
 }
@@ -217,12 +217,12 @@ func timeoutsAttribute() schema.Attribute {
 	}
 	return schema.SingleNestedAttribute{
 		Optional:            true,
-		MarkdownDescription: "How long operations may take where a resource's own `timeouts` say nothing, such as `\"90s\"` or `\"15m\"`.",
+		MarkdownDescription: "Timeouts for resources that do not set their own `timeouts`, as durations such as `\"90s\"` or `\"15m\"`.",
 		Attributes: map[string]schema.Attribute{
-			"create": timeout("Making something (30 minutes unless given). Environment: `PROXMOX_TIMEOUT_CREATE`."),
-			"read":   timeout("Reading something (5 minutes unless given). Environment: `PROXMOX_TIMEOUT_READ`."),
-			"update": timeout("Changing something (30 minutes unless given). Environment: `PROXMOX_TIMEOUT_UPDATE`."),
-			"delete": timeout("Deleting something (15 minutes unless given). Environment: `PROXMOX_TIMEOUT_DELETE`."),
+			"create": timeout("Create timeout. Defaults to `30m`. Environment: `PROXMOX_TIMEOUT_CREATE`."),
+			"read":   timeout("Read timeout. Defaults to `5m`. Environment: `PROXMOX_TIMEOUT_READ`."),
+			"update": timeout("Update timeout. Defaults to `30m`. Environment: `PROXMOX_TIMEOUT_UPDATE`."),
+			"delete": timeout("Delete timeout. Defaults to `15m`. Environment: `PROXMOX_TIMEOUT_DELETE`."),
 		},
 	}
 }
@@ -230,13 +230,13 @@ func timeoutsAttribute() schema.Attribute {
 func fenceScopeAttribute() schema.Attribute {
 	return schema.SingleNestedAttribute{
 		Optional: true,
-		MarkdownDescription: "What may be stopped, started or cut off from the network by fencing though it is not the provider's own. " +
-			"Nothing is unless it is listed here.",
+		MarkdownDescription: "The unmanaged guests and the nodes that fencing may stop, start or disconnect from the network. " +
+			"Defaults to none.",
 		Attributes: map[string]schema.Attribute{
 			"vmids": schema.ListAttribute{
 				Optional: true, ElementType: types.Int64Type,
 				Validators:          []validator.List{listvalidator.ValueInt64sAre(framework.VMID())},
-				MarkdownDescription: "Ids of guests.",
+				MarkdownDescription: "VMIDs of unmanaged guests that may be fenced.",
 			},
 			"nodes": schema.ListAttribute{
 				Optional: true, ElementType: types.StringType,

@@ -20,7 +20,7 @@ type server struct {
 	manages atomic.Bool
 }
 
-const destroyAnyway = "\n\nWhere this stops a `terraform destroy`, which plans the configuration first: `terraform destroy -refresh=false` does not."
+const destroyAnyway = "\n\nIf this error blocks `terraform destroy`, which plans the configuration first, run `terraform destroy -refresh=false`."
 
 // ReadResource notes that there is a resource.
 func (s *server) ReadResource(ctx context.Context, req *tfprotov6.ReadResourceRequest) (*tfprotov6.ReadResourceResponse, error) {

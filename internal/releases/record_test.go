@@ -85,14 +85,12 @@ func (e *example) record(t *testing.T) {
 	acctest.Must(t, target.Lab.Clock().Sleep(t.Context(), bootTime))
 	recorder := startRecorder(t, target)
 	e.write(t, workspace, target)
-	if strings.HasPrefix(e.Name, "configurations/") {
-		if _, err := workspace.Run(t.Context(), "plan"); err != nil {
-			_, reason, _ := strings.Cut(err.Error(), "Error: ")
-			t.Skipf("this release does not accept the configuration: %.100s", reason)
-		}
+	_, err := workspace.Apply(t.Context())
+	if err != nil && strings.HasPrefix(e.Name, "configurations/") {
+		_, reason, _ := strings.Cut(err.Error(), "Error: ")
+		t.Skipf("this release cannot apply the configuration: %.100s", reason)
 	}
-
-	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	acctest.Must(t, err)
 	e.Guests = guestsOf(t, target)
 	settle(t, target, e.Guests)
 	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-refresh-only") // The addresses of guests that have booted since.

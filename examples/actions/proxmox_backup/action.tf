@@ -1,3 +1,5 @@
+# Example: Back up a VM and prune old backups
+
 resource "proxmox_vm" "db" {
   name     = "db-1"
   template = 9000

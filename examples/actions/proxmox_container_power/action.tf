@@ -1,3 +1,5 @@
+# Example: Reboot a container
+
 resource "proxmox_container" "db" {
   hostname    = "db-1"
   template    = "local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"

@@ -1,3 +1,5 @@
+# Example: Fence an unmanaged VM
+
 # terraform apply -invoke=action.proxmox_fence.erp
 action "proxmox_fence" "erp" {
   config {

@@ -1,3 +1,5 @@
+# Example: Migrate a VM to another node
+
 resource "proxmox_vm" "web" {
   name          = "web-1"
   template      = 9000

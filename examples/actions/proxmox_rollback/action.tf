@@ -1,3 +1,5 @@
+# Example: Roll a VM back to a snapshot
+
 resource "proxmox_vm" "db" {
   name     = "db-1"
   template = 9000

@@ -1,3 +1,5 @@
+# Example: Reboot a VM
+
 resource "proxmox_vm" "web" {
   name     = "web-1"
   template = 9000

@@ -1,3 +1,5 @@
+# Example: Restore the latest backup of a VM
+
 data "proxmox_backups" "all" {}
 
 # The newest backup of the VM that had the id 20001.

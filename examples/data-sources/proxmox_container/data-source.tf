@@ -1,4 +1,6 @@
-# Everything about a container, whoever made it. By id, by host name, or by the uid in
+# Example: Look up a container
+
+# Any container, managed or not. By id, by host name, or by the uid in
 # its marker.
 data "proxmox_container" "dns" {
   hostname = "dns"

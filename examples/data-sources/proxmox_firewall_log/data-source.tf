@@ -1,3 +1,5 @@
+# Example: Read a guest's dropped packets
+
 data "proxmox_firewall_log" "web" {
   vmid     = 20007
   since    = "2026-01-01T00:00:00Z"

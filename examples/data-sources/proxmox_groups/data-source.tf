@@ -1,3 +1,5 @@
+# Example: List all groups
+
 data "proxmox_groups" "all" {}
 
 output "groups" {

@@ -1,3 +1,5 @@
+# Example: Check that a service runs in a VM
+
 data "proxmox_guest_probe" "erp" {
   vmid    = 20007
   service = "postgresql"

@@ -1,4 +1,6 @@
-# All VMs of the team that the provider does not own, with their network devices.
+# Example: Find unmanaged VMs by tag
+
+# The team's unmanaged VMs, with their network devices.
 data "proxmox_guests" "team" {
   kind    = "vm"
   tags    = ["team-erp"]
@@ -10,7 +12,9 @@ output "bridges" {
   value = { for g in data.proxmox_guests.team.guests : g.name => [for nic in g.nics : nic.bridge] }
 }
 
-# What HA would start again, whatever its state is just now.
+# Example: List the guests of a node
+
+# Guests that HA would restart, whatever their current state.
 data "proxmox_guests" "node" {
   node = "pve2"
 }

@@ -1,6 +1,8 @@
+# Example: Find guests with HA errors
+
 data "proxmox_ha" "this" {}
 
-# Guests that HA has given up, or has not brought up again yet.
+# Guests in HA's error state, or waiting to be recovered.
 output "troubled" {
   value = [for guest in data.proxmox_ha.this.guests : guest.vmid if contains(["error", "recovery", "fence"], guest.state)]
 }

@@ -1,3 +1,5 @@
+# Example: Check a node's bridges and version
+
 data "proxmox_node" "pve1" {
   name = "pve1"
 }

@@ -1,3 +1,5 @@
+# Example: Create one VM on each online node
+
 data "proxmox_nodes" "all" {}
 
 # One machine on each node that is up.
@@ -9,7 +11,7 @@ resource "proxmox_vm" "worker" {
   template = 9000
 }
 
-# The node that answers the provider's requests.
+# The node that serves the provider's requests.
 output "answers" {
   value = one([for name, node in data.proxmox_nodes.all.nodes : name if node.answers_api == true])
 }

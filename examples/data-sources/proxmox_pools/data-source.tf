@@ -1,3 +1,5 @@
+# Example: List all pools
+
 data "proxmox_pools" "all" {}
 
 output "pools" {

@@ -1,3 +1,5 @@
+# Example: Check a guest's replication lag
+
 data "proxmox_replication" "erp" {
   vmid    = 101
   max_lag = "5m"

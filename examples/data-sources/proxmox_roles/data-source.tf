@@ -1,6 +1,8 @@
+# Example: Extend a built-in role
+
 data "proxmox_roles" "all" {}
 
-# What a role of Proxmox VE's own allows, and one thing more.
+# The privileges of a built-in role, plus one.
 resource "proxmox_role" "auditor" {
   name       = "Auditor"
   privileges = setunion(data.proxmox_roles.all.roles["PVEAuditor"].privileges, ["VM.Console"])

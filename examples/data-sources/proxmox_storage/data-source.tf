@@ -1,3 +1,5 @@
+# Example: List ISO images and free space
+
 data "proxmox_storage" "isos" {
   name    = "local"
   node    = "pve1"

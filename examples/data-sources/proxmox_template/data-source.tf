@@ -1,3 +1,5 @@
+# Example: Find a template by name, VMID or tags
+
 # By name. It fails when there is no such template, or more than one.
 data "proxmox_template" "debian" {
   name = "debian-13"
@@ -13,6 +15,8 @@ data "proxmox_template" "latest" {
   with_tags   = ["debian", "golden"]
   most_recent = true
 }
+
+# Example: Clone it and grow its boot disk
 
 resource "proxmox_vm" "web" {
   name     = "web-1"

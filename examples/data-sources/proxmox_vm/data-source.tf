@@ -1,9 +1,13 @@
-# Everything about a VM, whoever made it. By id, by name, or by the uid in its marker.
+# Example: Look up a VM
+
+# Any VM, managed or not. By id, by name, or by the uid in its marker.
 data "proxmox_vm" "router" {
   name = "router"
 }
 
-# A VM of this configuration: what it has of its template is not in its own state.
+# Example: Read the settings that a clone inherited
+
+# Settings inherited from the template are null in the resource, but not in the data source.
 resource "proxmox_vm" "web" {
   name     = "web-1"
   template = 9000

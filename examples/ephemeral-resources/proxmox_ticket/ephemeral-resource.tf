@@ -1,3 +1,5 @@
+# Example: Log in for another provider or a script
+
 variable "password" {
   type      = string
   ephemeral = true
@@ -8,8 +10,8 @@ ephemeral "proxmox_ticket" "operator" {
   password = var.password
 }
 
-# Such values go into the configuration of other providers, into write-only attributes and
-# into provisioners, and nowhere else.
+# Ephemeral values can be used only in provider blocks, write-only attributes and
+# provisioners.
 locals {
   cookie = "PVEAuthCookie=${urlencode(ephemeral.proxmox_ticket.operator.ticket)}"
 }

@@ -1,9 +1,9 @@
-# Of the provider's own guests.
+# The firewalls of managed guests.
 list "proxmox_firewall" "guests" {
   provider = proxmox
 }
 
-# And of what belongs to no guest: the cluster, its nodes, security groups.
+# Also those of the cluster, its nodes and security groups.
 list "proxmox_firewall" "all" {
   provider = proxmox
 

@@ -1,3 +1,5 @@
+# Example: Grant a role to a group
+
 resource "proxmox_group" "auditors" {
   name = "auditors"
 }
@@ -10,7 +12,9 @@ resource "proxmox_acl" "auditors" {
   path      = "/"
 }
 
-# A token with privilege separation has what both have, its user and itself.
+# Example: Grant a role to an API token
+
+# A token with privilege separation has only the privileges granted to both it and its user.
 resource "proxmox_user" "backup" {
   user_id = "backup@pve"
 }

@@ -1,4 +1,6 @@
-# Proxmox VE takes this from root@pam with its password alone.
+# Example: Register a Let's Encrypt account
+
+# Proxmox VE allows this only to root@pam, logged in with a password.
 resource "proxmox_acme_account" "default" {
   name             = "default"
   contacts         = ["admin@example.com"]

@@ -1,3 +1,5 @@
+# Example: Use a DNS challenge with Cloudflare
+
 resource "proxmox_acme_plugin" "cloudflare" {
   name = "cloudflare"
   dns = {

@@ -1,3 +1,5 @@
+# Example: Switch to the no-subscription repository
+
 # Packages without a subscription.
 resource "proxmox_apt_repository" "no_subscription" {
   node   = "pve1"

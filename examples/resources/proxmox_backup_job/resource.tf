@@ -1,3 +1,5 @@
+# Example: Back up all guests every night
+
 # All guests but a template, each night.
 resource "proxmox_backup_job" "nightly" {
   id       = "nightly"
@@ -13,6 +15,8 @@ resource "proxmox_backup_job" "nightly" {
     keep_weekly = 4
   }
 }
+
+# Example: Back up a pool every hour
 
 # The guests of a pool more often.
 resource "proxmox_backup_job" "prod" {

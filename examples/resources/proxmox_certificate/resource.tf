@@ -1,3 +1,5 @@
+# Example: Order a certificate with ACME
+
 # Ordered by ACME, and renewed by the node itself.
 resource "proxmox_certificate" "pve1" {
   node = "pve1"
@@ -24,7 +26,8 @@ variable "cloudflare_token" {
   ephemeral = true
 }
 
-# One that you have.
+# Example: Upload your own certificate
+
 resource "proxmox_certificate" "pve2" {
   node = "pve2"
   uploaded = {

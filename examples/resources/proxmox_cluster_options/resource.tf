@@ -1,3 +1,5 @@
+# Example: Set datacenter options
+
 # All other options stay as they are.
 resource "proxmox_cluster_options" "this" {
   keyboard  = "de"

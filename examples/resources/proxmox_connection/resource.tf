@@ -1,6 +1,8 @@
+# Example: Check a cluster's prerequisites
+
 resource "proxmox_connection" "dc1" {
   cluster      = "dc1"       # another cluster behind the endpoint is an error
-  pool         = "terraform" # made here when absent; the provider's defaults.pool names the same
+  pool         = "terraform" # created if missing; must match the provider's defaults.pool
   capabilities = ["vm.create", "vm.cloud-init", "id-ledger", "seed_iso"]
 
   storage_classes = {

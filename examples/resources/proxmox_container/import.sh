@@ -3,5 +3,5 @@ terraform import proxmox_container.db 20007
 terraform import proxmox_container.db pve1/20007
 terraform import proxmox_container.db 7d9c1f6e-0000-4000-8000-000000000001
 
-# One that has no marker yet, by adopt: the next apply writes it.
+# An unmanaged container, with adopt: the next apply writes the marker.
 terraform import proxmox_container.db adopt:20007

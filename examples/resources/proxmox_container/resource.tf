@@ -1,3 +1,5 @@
+# Example: Create a container with a data volume
+
 resource "proxmox_container" "db" {
   hostname = "db-1"
   template = "local:vztmpl/debian-13-standard_13.1-2_amd64.tar.zst"
@@ -13,7 +15,7 @@ resource "proxmox_container" "db" {
   features = { nesting = true }
 
   # A changed template rebuilds the root volume and brings mp0 back, with its data.
-  # Without this it would make another container.
+  # Without this, it would destroy and recreate the container.
   reinstall = { keep = ["mp0"] }
 }
 

@@ -1,3 +1,5 @@
+# Example: Map a directory on several nodes
+
 resource "proxmox_directory_mapping" "media" {
   name = "media"
 

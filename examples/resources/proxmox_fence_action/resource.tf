@@ -1,7 +1,9 @@
-# Guests and nodes that are not the provider's own have to be listed in its
+# Example: Stop an unmanaged VM
+
+# Unmanaged guests and nodes must be listed in the provider's
 # fence_scope: fence_scope = { vmids = [101], nodes = ["pve2"] }
 
-# Stop a VM and prove it: nothing that depends on it goes on before.
+# Resources that depend on it wait until the VM is verified to be stopped.
 resource "proxmox_fence_action" "erp" {
   action          = "vm.stop"
   vmid            = 101
@@ -17,12 +19,14 @@ resource "proxmox_fence_action" "erp" {
   }
 }
 
+# Example: Disconnect a VM from the network
+
 resource "proxmox_vm" "web" {
   name     = "web-1"
   template = 9000
 }
 
-# Cut a VM of the provider's own off the network while it keeps running.
+# The VM keeps running.
 resource "proxmox_fence_action" "cut_off" {
   action             = "vm.link-down"
   vmid               = proxmox_vm.web.vmid
@@ -32,7 +36,8 @@ resource "proxmox_fence_action" "cut_off" {
   unfence_on_destroy = true
 }
 
-# Empty a node.
+# Example: Stop all guests of a node
+
 resource "proxmox_fence_action" "maintenance" {
   action        = "node.stop-guests"
   node          = "pve2"

@@ -1,4 +1,4 @@
-# A firewall by what it belongs to, with a tag where only tagged rules are owned.
+# By scope, with a tag if only tagged rules are managed.
 terraform import proxmox_firewall.web vm/20007
 terraform import proxmox_firewall.node node/pve1
 terraform import proxmox_firewall.monitoring security_group/monitoring

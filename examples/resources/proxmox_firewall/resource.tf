@@ -1,3 +1,5 @@
+# Example: Protect a VM
+
 resource "proxmox_vm" "web" {
   name     = "web"
   template = 9000
@@ -18,16 +20,20 @@ resource "proxmox_firewall" "web" {
   ]
 }
 
+# Example: Define a security group
+
 resource "proxmox_firewall" "monitoring" {
   scope   = { security_group = "monitoring" }
-  foreign = true # it belongs to no guest that was made here
+  foreign = true # required for a firewall that is not a managed guest's
 
   rules = [
     { direction = "in", action = "ACCEPT", protocol = "tcp", destination_port = "9100", source = "10.0.8.1" },
   ]
 }
 
-# Some rules of the cluster's: hand-made ones stay as they are.
+# Example: Add rules to the cluster firewall
+
+# Only the tagged rules are managed: manually added ones are kept.
 resource "proxmox_firewall" "cluster" {
   scope     = { cluster = true }
   foreign   = true

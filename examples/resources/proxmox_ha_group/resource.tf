@@ -1,3 +1,5 @@
+# Example: Prefer some nodes on Proxmox VE 8
+
 # Before PVE 9. Guests join it: ha = { group = proxmox_ha_group.fast.name }
 resource "proxmox_ha_group" "fast" {
   name  = "fast-nodes"

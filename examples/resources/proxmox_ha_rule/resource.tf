@@ -1,3 +1,5 @@
+# Example: Keep guests on certain nodes
+
 # The databases run on the fast nodes.
 resource "proxmox_ha_rule" "fast" {
   name   = "databases-on-fast-nodes"
@@ -5,7 +7,8 @@ resource "proxmox_ha_rule" "fast" {
   nodes  = { pve1 = 1, pve2 = 1 }
 }
 
-# And never both on one of them.
+# Example: Keep guests on separate nodes
+
 resource "proxmox_ha_rule" "apart" {
   name     = "databases-apart"
   guests   = [20000, 20001]

@@ -1,3 +1,5 @@
+# Example: Download an image to every node
+
 # On storages that are not shared each node has a copy of its own.
 data "proxmox_nodes" "all" {}
 

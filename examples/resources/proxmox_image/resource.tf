@@ -1,4 +1,6 @@
-# A cloud image, which the node loads and checks.
+# Example: Download a cloud image
+
+# A cloud image, which the node downloads and verifies.
 resource "proxmox_image" "debian" {
   storage   = "local"
   content   = "import"
@@ -6,9 +8,11 @@ resource "proxmox_image" "debian" {
   url       = "https://images.example.com/debian-13-genericcloud-amd64-20251117.qcow2"
   checksum  = "sha512:cf83e1357eefb8bdf1542850d66d8007d620e4050b5715dc83f4a921d36ce9ce47d0d13c5d85f2b0ff8318d2877eec2f63b931bd47417a81a538327af927da3e"
 
-  # The next one has another name: it is there before this one goes.
+  # The next image has another name, and is downloaded before this one is deleted.
   lifecycle { create_before_destroy = true }
 }
+
+# Example: Attach an installer ISO
 
 # An installer, in a VM's drive.
 resource "proxmox_image" "talos" {
@@ -24,7 +28,9 @@ resource "proxmox_vm" "talos" {
   cdrom    = { ide0 = { volume_id = proxmox_image.talos.volume_id } }
 }
 
-# A container template of Proxmox VE's own list.
+# Example: Download a container template
+
+# One of those that `pveam available` lists.
 resource "proxmox_image" "alpine" {
   storage   = "local"
   content   = "vztmpl"

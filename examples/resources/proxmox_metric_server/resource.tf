@@ -1,3 +1,5 @@
+# Example: Send metrics to InfluxDB
+
 variable "influxdb_token" {
   type      = string
   ephemeral = true

@@ -1,3 +1,5 @@
+# Example: Create a VLAN-aware bridge on a bond
+
 # A bridge for guests, without an address of the node's own.
 resource "proxmox_network_interface" "guests" {
   node    = "pve1"
@@ -19,6 +21,8 @@ resource "proxmox_network_interface" "uplink" {
     hash_policy = "layer2+3"
   }
 }
+
+# Example: Give the node an address in a VLAN
 
 # The node's own address in a VLAN for storage.
 resource "proxmox_network_interface" "storage" {

@@ -1,3 +1,5 @@
+# Example: Set a node's DNS, time zone and hosts
+
 resource "proxmox_node_settings" "pve1" {
   node     = "pve1"
   timezone = "Europe/Berlin"

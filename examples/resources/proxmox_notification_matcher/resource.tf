@@ -1,4 +1,5 @@
-# Backups with warnings or errors go to the operators.
+# Example: Report backups with warnings or errors
+
 resource "proxmox_notification_matcher" "backups" {
   name             = "backups"
   targets          = ["mail-to-root"]

@@ -1,3 +1,5 @@
+# Example: Send notifications by SMTP
+
 variable "mail_password" {
   type      = string
   ephemeral = true

@@ -1,3 +1,5 @@
+# Example: Map a GPU on several nodes
+
 # No VM starts with a device unless id, subsystem_id and iommu_group are exactly its own.
 # `pvesh get /nodes/pve1/hardware/pci` shows them, and the plan names those that differ.
 resource "proxmox_pci_mapping" "gpu" {

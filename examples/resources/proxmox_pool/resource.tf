@@ -1,9 +1,11 @@
+# Example: Create nested pools
+
 resource "proxmox_pool" "prod" {
   name    = "prod"
   comment = "What customers see"
 }
 
-# One within another. A guest joins it by its own attribute: pool = proxmox_pool.web.name
+# A nested pool. A guest joins it with pool = proxmox_pool.web.name
 resource "proxmox_pool" "web" {
   name = "${proxmox_pool.prod.name}/web"
 }

@@ -1,3 +1,5 @@
+# Example: Log in with OpenID Connect
+
 variable "client_key" {
   type      = string
   ephemeral = true
@@ -17,6 +19,8 @@ resource "proxmox_realm" "sso" {
     autocreate            = true
   }
 }
+
+# Example: Log in with LDAP
 
 resource "proxmox_realm" "directory" {
   name = "directory"

@@ -1,4 +1,6 @@
-# For a guest that was not made by Terraform. Others have replication = { pve2 = {} }.
+# Example: Replicate an unmanaged guest
+
+# For managed guests use replication = { pve2 = {} }.
 resource "proxmox_replication_job" "legacy" {
   id       = "110-0"
   target   = "pve2"

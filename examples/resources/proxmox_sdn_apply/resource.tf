@@ -1,3 +1,5 @@
+# Example: Apply SDN changes once
+
 resource "proxmox_sdn_zone" "lab" {
   name = "lab"
   vlan = { bridge = "vmbr0" }
@@ -16,5 +18,5 @@ resource "proxmox_sdn_apply" "networks" {
   triggers = [proxmox_sdn_zone.lab, proxmox_sdn_vnet.web]
 }
 
-# Goes after them when all is destroyed, and applies that.
+# Is destroyed last, and applies their deletion.
 resource "proxmox_sdn_apply" "last" {}

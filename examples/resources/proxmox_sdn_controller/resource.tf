@@ -1,3 +1,5 @@
+# Example: Create an EVPN controller
+
 resource "proxmox_sdn_controller" "fabric" {
   name = "fabric"
 

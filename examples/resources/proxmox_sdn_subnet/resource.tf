@@ -1,3 +1,5 @@
+# Example: Create a subnet with NAT and DHCP
+
 resource "proxmox_sdn_subnet" "web" {
   vnet        = "web"
   cidr        = "10.7.0.0/24"

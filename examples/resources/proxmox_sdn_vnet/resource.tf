@@ -1,3 +1,5 @@
+# Example: Create a VNet in a VLAN zone
+
 resource "proxmox_sdn_vnet" "web" {
   name  = "web"
   zone  = proxmox_sdn_zone.lab.name

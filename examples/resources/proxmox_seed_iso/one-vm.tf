@@ -1,4 +1,6 @@
-# The usual form: the seed lives and dies with the VM.
+# Example: Let a VM manage its own seed
+
+# The usual form: the seed is created, updated and deleted with the VM.
 resource "proxmox_vm" "ci" {
   name     = "ci-1"
   template = 9000

@@ -1,3 +1,5 @@
+# Example: Create a seed and attach it to a VM
+
 # A node of a Kubernetes cluster: its seed is prepared ahead, and its network is
 # matched by the address of its device.
 resource "proxmox_seed_iso" "k8s" {

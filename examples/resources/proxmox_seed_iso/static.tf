@@ -1,3 +1,5 @@
+# Example: Set static addresses
+
 # Static addresses, without DHCP: the devices are found by their MAC addresses,
 # which PVE gives them.
 resource "proxmox_vm" "db" {

@@ -1,3 +1,5 @@
+# Example: Keep secret user data out of the state
+
 # Twenty workers, each with a seed of its own: the host name is the VM's.
 variable "join_token" {
   type      = string
@@ -14,7 +16,7 @@ resource "proxmox_vm" "worker" {
   seed = {
     storage = "seeds"
 
-    # Write-only: in no plan and no state. A new version writes it again.
+    # Write-only: not stored in the plan or the state. Change the version to upload it again.
     user_data_wo         = <<-EOT
       #cloud-config
       write_files:

@@ -1,9 +1,11 @@
+# Example: Take a snapshot before an upgrade
+
 resource "proxmox_vm" "db" {
   name     = "db-1"
   template = 9000
 }
 
-# The state before an upgrade. The action proxmox_rollback brings the VM back to it.
+# The action proxmox_rollback rolls the VM back to it.
 resource "proxmox_snapshot" "before_upgrade" {
   vmid        = proxmox_vm.db.vmid
   uid         = proxmox_vm.db.uid

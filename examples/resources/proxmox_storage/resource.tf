@@ -1,3 +1,5 @@
+# Example: Add an NFS share
+
 # Backups and ISO images on an NFS server.
 resource "proxmox_storage" "nas" {
   name    = "nas"
@@ -14,7 +16,9 @@ resource "proxmox_storage" "nas" {
   }
 }
 
-# A Proxmox Backup Server. The token's secret is in no state.
+# Example: Add a Proxmox Backup Server
+
+# A Proxmox Backup Server. The token's secret is not stored in the state.
 variable "backup_secret" {
   type      = string
   ephemeral = true
@@ -30,6 +34,8 @@ resource "proxmox_storage" "backups" {
     password_wo = var.backup_secret
   }
 }
+
+# Example: Add shared LVM on iSCSI
 
 # Shared LVM on an iSCSI LUN. With the content "none" no guest can take the LUN itself.
 resource "proxmox_storage" "san" {

@@ -1,4 +1,6 @@
-# The provider block names the ids that are for templates:
+# Example: Build a template from a cloud image
+
+# The provider block must set the VMIDs for templates:
 #   template_range = { first = 9000, last = 9099 }
 
 resource "proxmox_template" "debian" {
@@ -9,18 +11,20 @@ resource "proxmox_template" "debian" {
   network    = { net0 = { bridge = "vmbr0" } }
   serial     = { serial0 = {} }
   agent      = { enabled = true }
-  cloud_init = {} # the drive; what is in it the clones say
+  cloud_init = {} # adds the drive; each clone sets its content
   tags       = ["golden"]
 
-  # The new one is there before the old one goes.
+  # Create the new template before the old one is destroyed.
   lifecycle { create_before_destroy = true }
 }
+
+# Example: Clone it
 
 resource "proxmox_vm" "web" {
   name     = "web-1"
   template = proxmox_template.debian.vmid
   disks    = { scsi0 = { size_gib = 20 } }
 
-  # A new image is for new VMs: this one stays as it is.
+  # A new template is used for new VMs only: this one is not replaced.
   lifecycle { ignore_changes = [template] }
 }

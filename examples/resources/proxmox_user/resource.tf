@@ -1,3 +1,5 @@
+# Example: Create a user with a password
+
 variable "first_password" {
   type      = string
   ephemeral = true

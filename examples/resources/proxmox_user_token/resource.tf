@@ -1,3 +1,5 @@
+# Example: Create and rotate an API token
+
 resource "proxmox_user" "ci" {
   user_id = "ci@pve"
   comment = "Builds and deploys"
@@ -8,7 +10,7 @@ resource "proxmox_user_token" "deploy" {
 
   user_id     = "ci@pve"
   name        = "deploy"
-  rotate_when = "2027" # Another text makes another secret.
+  rotate_when = "2027" # Changing this rotates the secret.
 }
 
 output "deploy_secret" {

@@ -1,3 +1,5 @@
+# Example: Clone a template, with cloud-init
+
 variable "ssh_key" {
   type = string
 }
@@ -39,7 +41,7 @@ resource "proxmox_vm" "web" {
   agent    = { enabled = true }
   wait_for = "agent"
   on_boot  = true
-  reboot   = "auto" # a change that needs it restarts the guest, and the plan says so
+  reboot   = "auto" # reboot when a change requires it; the plan warns first
   stop     = { shutdown_timeout = "60s", force = true }
 
   timeouts = { create = "15m" }
@@ -53,6 +55,8 @@ output "web" {
   }
 }
 
+# Example: Create a VM from a cloud image
+
 # Without a template: the disk is a copy of a cloud image.
 resource "proxmox_vm" "image" {
   name = "image-1"
@@ -64,7 +68,9 @@ resource "proxmox_vm" "image" {
   cloud_init = { user = "ops", ssh_keys = [var.ssh_key] }
 }
 
-# A desktop with UEFI, Secure Boot and a TPM. What is left out stays as it is in
+# Example: Windows 11 with UEFI and a TPM
+
+# A desktop with UEFI, Secure Boot and a TPM. Omitted settings are inherited from
 # the template.
 resource "proxmox_vm" "desktop" {
   name     = "desktop-1"
@@ -98,6 +104,8 @@ resource "proxmox_vm" "desktop" {
   watchdog = { model = "i6300esb", action = "reset" }
   startup  = { order = 2, up_seconds = 30 }
 }
+
+# Example: High availability with replication
 
 # Its disk, on ZFS, is copied to another node, where HA starts the VM when its own fails.
 resource "proxmox_vm" "available" {

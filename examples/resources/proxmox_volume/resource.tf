@@ -1,3 +1,5 @@
+# Example: Keep a data disk when its VM is replaced
+
 resource "proxmox_volume" "data" {
   name     = "db-data"
   storage  = "local-lvm"
@@ -9,7 +11,7 @@ resource "proxmox_volume" "data" {
   }
 }
 
-# Another template replaces the VM. The new one has the same data at its first boot.
+# Changing template destroys and recreates the VM. The new one has the same data at its first boot.
 resource "proxmox_vm" "db" {
   name     = "db-1"
   template = 9000

@@ -176,7 +176,7 @@ func (v *variant) unpack(ctx context.Context, packed tfsdk.State, diags *diag.Di
 		unpacked.Raw, err = content.Unmarshal(of.typ)
 	}
 	if err != nil {
-		diags.AddError("A value cannot be unpacked", "This is a bug in the provider: "+err.Error())
+		diags.AddError("Cannot decode the resource's data", "This is a bug in the provider: "+err.Error())
 	}
 	return unpacked
 }
@@ -188,7 +188,7 @@ func pack(unpacked, old tfsdk.State, diags *diag.Diagnostics) tfsdk.State {
 	}
 	content, err := tfprotov6.NewDynamicValue(unpacked.Raw.Type(), unpacked.Raw)
 	if err != nil {
-		diags.AddError("A value cannot be packed", "This is a bug in the provider: "+err.Error())
+		diags.AddError("Cannot encode the resource's data", "This is a bug in the provider: "+err.Error())
 		return old
 	}
 	return tfsdk.State{Schema: old.Schema, Raw: holding(content)}

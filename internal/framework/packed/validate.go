@@ -25,7 +25,7 @@ func (v *variant) ValidateConfig(ctx context.Context, req resource.ValidateConfi
 	of := v.full(ctx)
 	value, err := of.schema.typ.ValueFromTerraform(ctx, req.Config.Raw)
 	if err != nil {
-		resp.Diagnostics.AddError("The configuration cannot be read", err.Error())
+		resp.Diagnostics.AddError("Cannot read the resource's configuration", err.Error())
 		return
 	}
 	check := validation{config: req.Config, allowed: req.ClientCapabilities.WriteOnlyAttributesAllowed, diags: &resp.Diagnostics}
@@ -64,7 +64,7 @@ func validateObject[A any](ctx context.Context, c validation, at path.Path, attr
 func (c validation) attribute(ctx context.Context, at path.Path, attribute schema.Attribute, value attr.Value) {
 	if isNull(value) {
 		if attribute.IsRequired() {
-			c.diags.AddAttributeError(at, "Missing value", at.String()+" is required.")
+			c.diags.AddAttributeError(at, "Missing required attribute", at.String()+" is required.")
 			return
 		}
 	} else {
@@ -102,11 +102,11 @@ func isNull(value attr.Value) bool {
 func (c validation) configured(at path.Path, attribute schema.Attribute, value attr.Value) {
 	switch {
 	case attribute.IsComputed() && !attribute.IsOptional():
-		c.diags.AddAttributeError(at, "Not to be configured", at.String()+" is reported by the provider. Take it out of the configuration.")
+		c.diags.AddAttributeError(at, "Cannot set a read-only attribute", at.String()+" is reported by the provider. Remove it from the configuration.")
 	case attribute.IsWriteOnly() && !c.allowed:
-		c.diags.AddAttributeError(at, "Write-only attributes are not known here", at.String()+" needs Terraform 1.11 or OpenTofu 1.11, or newer.")
+		c.diags.AddAttributeError(at, "This CLI version does not support write-only attributes", at.String()+" needs Terraform 1.11 or OpenTofu 1.11, or newer.")
 	case attribute.GetDeprecationMessage() != "" && !value.IsUnknown():
-		c.diags.AddAttributeWarning(at, "Attribute deprecated", attribute.GetDeprecationMessage())
+		c.diags.AddAttributeWarning(at, "Deprecated attribute", attribute.GetDeprecationMessage())
 	}
 }
 

@@ -1,0 +1,80 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// subcategories group the pages in the registry's navigation, by patterns of their names
+// without "proxmox_". The first that matches counts.
+var subcategories = []struct{ name, pattern string }{
+	{"Virtual machines and containers", `vm|container|template|guests|guest_probe|migrate|(vm|container)_power`},
+	{"Storage and images", `storage|volume|image|seed_iso`},
+	{"Backups and snapshots", `backups?|backup_job|snapshot|rollback`},
+	{"High availability and fencing", `ha|ha_.*|replication.*|fence.*`},
+	{"Network and firewall", `network_.*|sdn_.*|firewall.*`},
+	{"Access control", `acl|groups?|pools?|realm|roles?|users?|user_token|ticket`},
+	{"Certificates", `certificate|acme_.*`},
+	{"Notifications and metrics", `notification_.*|metric_server`},
+	{"Cluster and nodes", `connection|cluster_options|nodes?|node_settings|apt_repository|.*_mapping`},
+}
+
+func subcategoryOf(name string) (string, error) {
+	for _, each := range subcategories {
+		if regexp.MustCompile(`^proxmox_(` + each.pattern + `)$`).MatchString(name) {
+			return each.name, nil
+		}
+	}
+	return "", fmt.Errorf("%s has no subcategory: add it to internal/docgen/sections.go", name)
+}
+
+var sentenceEnd = regexp.MustCompile("\\.(\\s*\n| +[A-Z`*])")
+
+// splitDescription returns the first sentence, which opens a page, and the rest.
+func splitDescription(description string) (opening, rest string) {
+	end := sentenceEnd.FindStringIndex(description)
+	if end == nil {
+		return strings.TrimSpace(description), ""
+	}
+	return description[:end[0]+1], strings.TrimSpace(description[end[0]+1:])
+}
+
+// exampleTitle starts a titled part of an example file. The file stays one valid configuration.
+var exampleTitle = regexp.MustCompile(`(?m)^# Example: (.*)\n`)
+
+// examplesIn renders the examples in a directory, without those of imports. The file that
+// tfplugindocs knows, such as resource.tf, comes first.
+func examplesIn(dir, first string) (string, error) {
+	files, err := filepath.Glob(filepath.Join(dir, "*.tf"))
+	if err != nil {
+		return "", err
+	}
+	files = slices.DeleteFunc(files, func(file string) bool {
+		return filepath.Base(file) == first || strings.HasPrefix(filepath.Base(file), "import-")
+	})
+	var page strings.Builder
+	for _, file := range append([]string{filepath.Join(dir, first)}, files...) {
+		source, err := os.ReadFile(file)
+		if err != nil {
+			return "", err
+		}
+		titles := exampleTitle.FindAllStringSubmatch(string(source), -1)
+		for i, code := range exampleTitle.Split(string(source), -1) {
+			if i > 0 {
+				fmt.Fprintf(&page, "### %s\n\n", titles[i-1][1])
+			}
+			if code = strings.TrimSpace(code); code != "" {
+				fmt.Fprintf(&page, "```terraform\n%s\n```\n\n", code)
+			}
+		}
+	}
+	return strings.TrimSpace(page.String()), nil
+}
+
+// verbatim is a text as a template's action: examples contain braces such as {{guestname}}.
+func verbatim(text string) string { return "{{ " + strconv.Quote(text) + " }}" }

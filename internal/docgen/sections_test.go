@@ -1,0 +1,67 @@
+package main
+
+import (
+	"context"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
+	"github.com/hashicorp/terraform-plugin-go/tftypes"
+	"github.com/zclconf/go-cty/cty"
+
+	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/provider"
+)
+
+func TestSplitDescription(t *testing.T) {
+	t.Parallel()
+
+	for description, want := range map[string][2]string{
+		"Manages a VM.":                           {"Manages a VM.", ""},
+		"Manages a VM.\n\nIt is cloned. Or not.":  {"Manages a VM.", "It is cloned. Or not."},
+		"Needs PVE 8.4 or `a.b`. `name` is free.": {"Needs PVE 8.4 or `a.b`.", "`name` is free."},
+	} {
+		if opening, rest := splitDescription(description); opening != want[0] || rest != want[1] {
+			t.Errorf("%q is split into %q and %q", description, opening, rest)
+		}
+	}
+}
+
+// TestExamplesHaveTitles: each example starts with "# Example: …", except the one-liners of list resources.
+func TestExamplesHaveTitles(t *testing.T) {
+	t.Parallel()
+
+	for folder, names := range pagesOf(read(t)) {
+		for _, name := range names {
+			shown, err := examplesIn(filepath.Join(root, "examples", folder, name), exampleFiles[folder])
+			acctest.Must(t, err)
+			if folder != "list-resources" && strings.Count("\n"+shown, "\n### ") != strings.Count(shown, "```terraform") {
+				t.Errorf("%s/%s has an example without a title", folder, name)
+			}
+		}
+	}
+}
+
+// withFunction is the provider with a function added.
+type withFunction struct{ tfprotov6.ProviderServer }
+
+func (w withFunction) GetProviderSchema(ctx context.Context, req *tfprotov6.GetProviderSchemaRequest) (*tfprotov6.GetProviderSchemaResponse, error) {
+	resp, err := w.ProviderServer.GetProviderSchema(ctx, req)
+	resp.Functions = map[string]*tfprotov6.Function{"sum": {
+		Summary: "Adds.", Return: &tfprotov6.FunctionReturn{Type: tftypes.Number},
+		Parameters:        []*tfprotov6.FunctionParameter{{Name: "first", Type: tftypes.Number}},
+		VariadicParameter: &tfprotov6.FunctionParameter{Name: "others", Type: tftypes.Number, AllowNullValue: true},
+	}}
+	return resp, err
+}
+
+func TestSchemaHasProviderFunctions(t *testing.T) {
+	t.Parallel()
+
+	found, err := readSchemas(t.Context(), withFunction{provider.Serve(t.Context(), "test")})
+	acctest.Must(t, err)
+	if sum := found.Functions["sum"]; sum.Summary != "Adds." || sum.ReturnType != cty.Number || sum.Parameters[0].Name != "first" || !sum.VariadicParameter.IsNullable {
+		t.Errorf("the function is %+v", sum)
+	}
+}
