@@ -3,11 +3,11 @@ package provider
 import (
 	"context"
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
 	"github.com/hashicorp/terraform-plugin-framework/provider"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
@@ -61,14 +61,14 @@ func TestPackedAndNot(t *testing.T) {
 					t.Fatalf("%s, step %d, unpacked %t: the plan is not empty: %s", kind, step, i == 1, diagnostics)
 				}
 				state := maps.Clone(guest.State)
-				for _, random := range []string{"uid", "addresses", "devices"} {
+				for _, random := range []string{"uid", "addresses", "mac_addresses", "devices"} {
 					delete(state, random)
 				}
 				states[i] = append(states[i], state)
 			}
 		}
-		if !reflect.DeepEqual(states[0], states[1]) {
-			t.Errorf("%s: packed the states are %v, unpacked %v", kind, states[0], states[1])
+		if diff := cmp.Diff(states[0], states[1]); diff != "" {
+			t.Errorf("%s: the states differ (-packed +unpacked):\n%s", kind, diff)
 		}
 	}
 }

@@ -45,7 +45,7 @@ const (
 			"checksum": "sha256:e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 		},
 		"join_token": "example", "password": "example-password", "cloudflare_token": "example", "influxdb_token": "example",
-		"mail_password": "example", "client_key": "example", "backup_secret": "example"
+		"mail_password": "example", "chat_token": "example", "client_key": "example", "backup_secret": "example"
 	}`
 )
 

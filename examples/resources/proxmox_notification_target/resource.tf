@@ -17,6 +17,8 @@ resource "proxmox_notification_target" "ops" {
   }
 }
 
+# Example: Call a webhook with a secret token
+
 variable "chat_token" {
   type      = string
   ephemeral = true
