@@ -133,7 +133,7 @@ func TestFenceActionInterrupted(t *testing.T) {
 		protocol.Must(t, err)
 		progress, diagnostics := lab.InterruptAction(t, "proxmox_fence", node, func(line string) bool { return strings.Contains(line, "VM 101") })
 		has(t, progress, "VM 101")
-		diagnostics.Errors().Says(t, "it could not be proven", "VM 102 \"VM 102\" runs", "context canceled", "Stopped by now, and left so: VM 101")
+		diagnostics.Errors().Says(t, "the result could not be verified", "VM 102 \"VM 102\" runs", "context canceled", "Stopped by now, and left so: VM 101")
 	})
 }
 

@@ -151,7 +151,7 @@ func testDeclarations(t *testing.T, l *lab, running string, lacks ...string) {
 		"an agent":             {"capability", "least", all(able("vm.addresses"), pooled("terraform")), met, nil},
 		"a command in it":      {"capability", "least", all(able("probe.service"), pooled("terraform")), running, lacks},
 		"on some guests":       {"capability", "least", able("vm.start"), met, []string{"some objects", "VM.PowerMgmt on /vms/{vmid}"}},
-		"of nothing":           {"capability", "nothing", able("vm.create"), unmet, []string{"no privileges at all", "privilege separation"}},
+		"of nothing":           {"capability", "nothing", able("vm.create"), unmet, []string{"has no privileges", "privilege separation"}},
 		"a pool":               {"pool", "full", pooled("terraform"), met, nil},
 		"a pool to be made":    {"pool", "full", pooled("fresh"), met, nil},
 		"a pool not to be":     {"pool", "nothing", pooled("other"), unmet, []string{"Pool.Allocate on /pool/other"}},

@@ -64,7 +64,7 @@ resource "proxmox_fence_action" "test" {
 	// Through the cut node alone nothing is lost and nothing is proven.
 	write(cut, "", 2, "")
 	output := acctest.MustRun(t, workspace, "apply", "-refresh-only", "-auto-approve")
-	if n := strings.Count(acctest.Unwrap(output), "Nothing is refreshed"); n != 1 {
+	if n := strings.Count(acctest.Unwrap(output), "Refresh skipped"); n != 1 {
 		t.Errorf("that nothing is refreshed is said %d times:\n%s", n, output)
 	}
 	wantFence("unknown")

@@ -173,7 +173,7 @@ func TestFenceFailsHalfway(t *testing.T) {
 			b, fence := outlasted(t, "9.2", config, func(b *bench, _ *protocol.Resource) {
 				b.make(t, 102)
 				b.Hold(t, pvelab.TaskFault{Type: "qmshutdown", ID: "102"})
-			}, "it could not be proven", "Stopped by now, and left so: VM 101")
+			}, "the result could not be verified", "Stopped by now, and left so: VM 101")
 			fence.State.Want(t, protocol.Object{"state": "unknown", "fenced_at": nil})
 			if got := beforeOf(fence.State); got != "vm 101 , vm 102" {
 				t.Errorf("kept is %q", got)

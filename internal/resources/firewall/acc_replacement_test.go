@@ -283,6 +283,6 @@ func TestAccReplacement_fixedIDCreateBeforeDestroy(t *testing.T) {
 	if err == nil {
 		t.Fatalf("the apply succeeded:\n%s", output)
 	}
-	acctest.Says(t, output, "the id is taken", "remove create_before_destroy")
+	acctest.Says(t, output, "the VMID is already in use", "remove create_before_destroy")
 	f.wantDependants(t, guest, "20000")
 }

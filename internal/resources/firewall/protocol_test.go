@@ -194,10 +194,10 @@ func TestStrangers(t *testing.T) {
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve2", 20001, byhand.Params{"name": "somebody"}))
 	firewall := lab.Manage(t, "proxmox_firewall")
 	empty := object{"rules": []any{}}
-	wantRefused(t, lab, firewall, of(20001, empty), "not the provider's own")
+	wantRefused(t, lab, firewall, of(20001, empty), "not managed by this provider")
 	wantRefused(t, lab, firewall, of(20002, empty), "does not exist")
-	wantRefused(t, lab, firewall, of(9000, empty), "The guest lies outside vmid_range", "Guest 9000 is not in 20000-20099")
-	for id, says := range map[string]string{"vm/20001": "not the provider's own", "vm/20002": "does not exist"} {
+	wantRefused(t, lab, firewall, of(9000, empty), "The guest is outside vmid_range", "Guest 9000 is not in 20000-20099")
+	for id, says := range map[string]string{"vm/20001": "not managed by this provider", "vm/20002": "does not exist"} {
 		if found, diagnostics := lab.Import(t, "proxmox_firewall", id, nil); found != nil || !strings.Contains(diagnostics.String(), says) {
 			t.Errorf("%s is imported: %s", id, diagnostics)
 		}
@@ -218,7 +218,7 @@ func TestStrangers(t *testing.T) {
 	theirs := map[string]string{"enable": "1", "policy_in": "REJECT"}
 	byHand(t, lab.Hand, http.MethodPut, at(20000)+"/options", byhand.Params{"enable": 1, "policy_in": "REJECT"})
 	lab.NextRun(t)
-	wantRefused(t, lab, firewall, of(20000, object{"options": object{"enabled": false}}), "change the firewall of vm/20000", "is not the provider's own")
+	wantRefused(t, lab, firewall, of(20000, object{"options": object{"enabled": false}}), "change the firewall of vm/20000", "is not managed by this provider")
 	lost.Apply(t, nil).Says(t, "The firewall of vm/20000 was left alone")
 	if lost.State != nil {
 		t.Errorf("it is kept: %v", lost.State)
@@ -265,7 +265,7 @@ func TestNodeAway(t *testing.T) {
 	mend()
 	protocol.Must(t, lab.Faults().NodeOffline("pve3"))
 	lab.NextRun(t)
-	firewall.Refresh(t).Says(t, "no node that answers has quorum")
+	firewall.Refresh(t).Says(t, "no reachable node has quorum")
 	if firewall.State == nil {
 		t.Error("it is forgotten")
 	}

@@ -23,7 +23,7 @@ func TestAccImage_interrupted(t *testing.T) {
 	acctest.Must(t, err)
 	b.write(b.image("", one))
 	output, _ := b.StopAt(t, b.Workspace, proxy.Fault{Path: proxy.Polls("download")}, (*cli.Process).Interrupt, "apply", "-auto-approve")
-	acctest.Says(t, output, "it was interrupted", "Nothing is left of the file")
+	acctest.Says(t, output, "it was interrupted", "The partial file was removed")
 	b.wantFiles()
 	b.apply(b.image("", one))
 	acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")
@@ -40,7 +40,7 @@ func TestAccImage_outOfTime(t *testing.T) {
 	if err == nil {
 		t.Errorf("it is there:\n%s", output)
 	}
-	acctest.Says(t, output, "its time ran out", "timeouts")
+	acctest.Says(t, output, "timed out", "timeouts")
 	b.wantFiles()
 	b.apply(b.image("", one))
 	acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")

@@ -241,7 +241,7 @@ func TestRefusedPlans(t *testing.T) {
 		"packed, and no ISO image":      {protocol.Object{"storage": "local", "content": "vztmpl", "url": "https://x/a.tar", "compression": "gz"}, "stay compressed"},
 		"no such node":                  {iso(protocol.Object{"url": url, "node": "pve9"}), "There is no node pve9"},
 		"no such storage":               {iso(protocol.Object{"url": url, "storage": "nowhere"}), `There is no storage "nowhere"`},
-		"a storage for other things":    {iso(protocol.Object{"url": url, "storage": "local-lvm"}), `holds no ISO images`},
+		"a storage for other things":    {iso(protocol.Object{"url": url, "storage": "local-lvm"}), `does not allow ISO images`},
 		"no such appliance":             {protocol.Object{"storage": "local", "content": "vztmpl", "appliance": "alpine-3.22-default_2020_amd64.tar.xz"}, "has no alpine-3.22-default_2020"},
 		"an appliance as an ISO image":  {iso(protocol.Object{"appliance": "a.tar.xz"}), "An appliance is a container template"},
 		"a file that is there":          {iso(protocol.Object{"url": "https://x/debian-13.1.0-amd64-netinst.iso"}), "terraform import <address> pve1/local:iso/debian-13.1.0-amd64-netinst.iso"},

@@ -224,7 +224,7 @@ func TestAccSeedISO_refused(t *testing.T) {
 		b.refused(test.says...)
 	}
 	for storage, says := range map[string]string{
-		b.LocalStorage(t, false): "holds no ISO images", "nowhere": `There is no storage "nowhere"`,
+		b.LocalStorage(t, false): "does not allow ISO images", "nowhere": `There is no storage "nowhere"`,
 	} {
 		acctest.Must(t, b.Write(b.Provider()+block(storage, userData)))
 		b.refused(says)
