@@ -42,12 +42,12 @@ func TestPlansNamePrivileges(t *testing.T) {
 		"a VM": {
 			"proxmox_vm", "nothing",
 			protocol.Object{"name": "web", "template": 9000},
-			[]string{"no privileges at all", "VM.Clone on /vms/9000, to clone the template (vm.create)"},
+			[]string{"has no privileges", "VM.Clone on /vms/9000, to clone the template (vm.create)"},
 		},
 		"a container": {
 			"proxmox_container", "nothing",
 			protocol.Object{"hostname": "db", "template": "local:vztmpl/x.tar.zst", "root_volume": protocol.Object{"size_gib": 4}},
-			[]string{"no privileges at all", "VM.Allocate on /pool/terraform, to make and destroy guests (container.create)"},
+			[]string{"has no privileges", "VM.Allocate on /pool/terraform, to make and destroy guests (container.create)"},
 		},
 		"a privileged container": {
 			"proxmox_container", "least",

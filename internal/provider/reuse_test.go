@@ -52,7 +52,7 @@ func TestReuseIsWarnedOnce(t *testing.T) {
 				if plan == nil {
 					t.Fatal(diagnostics)
 				}
-				warnings += strings.Count(diagnostics.Warnings().String(), "Guest ids may be used again")
+				warnings += strings.Count(diagnostics.Warnings().String(), "VMIDs of destroyed guests may be reused")
 			}
 			if warnings != test.warnings {
 				t.Errorf("warned %d times, want %d", warnings, test.warnings)
