@@ -1,0 +1,87 @@
+package moves
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
+)
+
+const (
+	// unknownID stands in an import block where the old state does not tell the id.
+	unknownID = "<id>"
+	ifGone    = "If the object of the old state is gone, run `terraform state rm` with the old address, and the next apply creates a new one."
+)
+
+// failure is an error that names the move and the cause.
+func (m move) failure(cause, detail string) *tfprotov6.Diagnostic {
+	subject := m.From
+	if id := strings.TrimPrefix(m.ID, "adopt:"); id != "" && id != unknownID {
+		subject += " " + strconv.Quote(id)
+	}
+	return &tfprotov6.Diagnostic{Severity: tfprotov6.DiagnosticSeverityError, Summary: "Cannot move " + subject + ": " + cause, Detail: detail}
+}
+
+// refusal is a failure with the blocks to write instead of the moved block.
+func (m move) refusal(cause, detail string) *tfprotov6.Diagnostic {
+	detail += " Replace the moved block with:\n\n" + removedBlock(m.From)
+	if m.ID != "" {
+		detail += "\n\n" + importBlock(m.To, m.ID)
+	}
+	return m.failure(cause, detail)
+}
+
+// explain says of the errors of an import that they are a move's.
+func (m move) explain(diagnostics []*tfprotov6.Diagnostic) []*tfprotov6.Diagnostic {
+	for i, each := range diagnostics {
+		if isError(each) {
+			diagnostics[i] = m.failure("its import failed", each.Summary+": "+each.Detail+"\n\n"+ifGone+
+				" To import it by another id, or to leave it unmanaged, replace the moved block with:\n\n"+removedBlock(m.From))
+		}
+	}
+	return diagnostics
+}
+
+// The blocks are indented, which keeps the CLI from wrapping their lines.
+func removedBlock(typeName string) string {
+	return fmt.Sprintf("  removed {\n    from = %s.<name>\n    lifecycle {\n      destroy = false\n    }\n  }", typeName)
+}
+
+func importBlock(typeName, id string) string {
+	return fmt.Sprintf("  import {\n    to = %s.<name>\n    id = %q\n  }", typeName, id)
+}
+
+// warnOfInlineACLs names the acl blocks of a user or a group: one moved block makes one resource.
+func warnOfInlineACLs(m move, old oldState) []*tfprotov6.Diagnostic {
+	principal, has := map[string]string{"proxmox_user": m.ID, "proxmox_group": "@" + m.ID}[m.To]
+	var blocks []string
+	for _, entry := range old.at("acl") {
+		blocks = append(blocks, importBlock("proxmox_acl", join(":", principal, entry.text("role_id"), entry.text("path"))))
+	}
+	if !has || len(blocks) == 0 {
+		return nil
+	}
+	return []*tfprotov6.Diagnostic{{
+		Severity: tfprotov6.DiagnosticSeverityWarning, Summary: fmt.Sprintf("The acl blocks of %s %q are not moved with it", m.From, m.ID),
+		Detail: "They stay in Proxmox VE. To manage them, write a proxmox_acl for each and import it, unless you have done so:\n\n" + strings.Join(blocks, "\n\n"),
+	}}
+}
+
+func foreignStateError(typeName string) *tfprotov6.Diagnostic {
+	shared := sharedTypes[typeName]
+	detail := "bpg/proxmox or Telmate/proxmox has a type of the same name. The CLI drops the attributes that identify the object before this provider sees them. Nothing was changed.\n\n"
+	if shared.id == "" {
+		detail += "Run `terraform state rm` with the resource's address. The next apply takes over what is configured."
+	} else {
+		detail += fmt.Sprintf("Give the resource another name and move it, which passes the whole state:\n\n  moved {\n    from = %[1]s.<name>\n    to   = %[1]s.<new name>\n  }\n\n"+
+			"That does not work with OpenTofu 1.11 or after `state replace-provider`. There, run `terraform state rm` with the old address, and import it:\n\n%s",
+			typeName, importBlock(typeName, shared.id))
+	}
+	return &tfprotov6.Diagnostic{Severity: tfprotov6.DiagnosticSeverityError, Summary: "Cannot read the state of " + typeName + ": another provider wrote it", Detail: detail}
+}
+
+func isError(d *tfprotov6.Diagnostic) bool { return d.Severity == tfprotov6.DiagnosticSeverityError }
+
+func hasError(diagnostics []*tfprotov6.Diagnostic) bool { return slices.ContainsFunc(diagnostics, isError) }

@@ -1,0 +1,197 @@
+package moves
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// source is what becomes of a type of another provider.
+type source struct {
+	// to is this provider's type.
+	to string
+	// id is the import id, or a guest's VMID; "" where the state lacks it.
+	id func(oldState) string
+	// guest tells what a guest is recognized by; nil for other objects.
+	guest func(oldState) (name string, macs []string)
+	// secret is what Proxmox VE does not tell again; nil for none.
+	secret func(oldState) string
+	// except says why one resource of the type cannot move; nil and "" let it.
+	except func(oldState) string
+	// instead says what to do where the type cannot move at all.
+	instead string
+}
+
+// sourceOf finds a type of Telmate/proxmox, or of bpg/proxmox by its long or its short name.
+func sourceOf(typeName string) (source, bool) {
+	name, long := strings.CutPrefix(typeName, "proxmox_virtual_environment_")
+	if !long {
+		name = strings.TrimPrefix(typeName, "proxmox_")
+	}
+	src, known := sources[name]
+	return src, known && name != typeName
+}
+
+var (
+	bpgVM = source{
+		to: "proxmox_vm", id: vmid, except: isTemplate,
+		guest: knownBy("name", "network_device.mac_address", "network.*.mac_address", "mac_addresses"),
+	}
+	bpgFile      = source{to: "proxmox_image", id: fileOn("node_name"), except: isNoImage}
+	bpgInterface = source{to: "proxmox_network_interface", id: joined("node_name", "name")}
+	bpgStorage   = named("proxmox_storage", "id")
+	bpgZone      = named("proxmox_sdn_zone", "id")
+	bpgRealm     = named("proxmox_realm", "realm")
+	bpgFirewall  = source{to: "proxmox_firewall", id: firewallID, instead: oneFirewall}
+	nodeSettings = source{instead: "Write a proxmox_node_settings, which takes over what is configured without an import."}
+	repository   = source{instead: "Write a proxmox_apt_repository, which takes over the repository of its handle without an import."}
+)
+
+const oneFirewall = "One proxmox_firewall has the options, rules, IP sets and aliases of a scope: import it once, and a guest's after the apply that adopts the guest."
+
+// sources are the types of both providers, without their prefixes.
+var sources = map[string]source{
+	// bpg/proxmox.
+	"vm": bpgVM, "vm2": bpgVM, "cloned_vm": bpgVM,
+	"container": {to: "proxmox_container", id: vmid, except: isTemplate, guest: knownBy("initialization.hostname", "network_interface.mac_address")},
+
+	"download_file": bpgFile, "file": bpgFile, "oci_image": bpgFile,
+
+	"user":       named("proxmox_user", "user_id"),
+	"group":      named("proxmox_group", "group_id"),
+	"role":       named("proxmox_role", "role_id"),
+	"user_token": {to: "proxmox_user_token", id: tokenID, secret: tokenSecret},
+	"acl":        {to: "proxmox_acl", id: aclID},
+	"realm_ldap": bpgRealm, "realm_openid": bpgRealm,
+
+	"network_linux_bridge": bpgInterface, "network_linux_vlan": bpgInterface, "network_linux_bond": bpgInterface,
+
+	"storage_cifs": bpgStorage, "storage_directory": bpgStorage, "storage_lvm": bpgStorage, "storage_lvmthin": bpgStorage,
+	"storage_nfs": bpgStorage, "storage_pbs": bpgStorage, "storage_zfspool": bpgStorage,
+
+	"sdn_zone_evpn": bpgZone, "sdn_zone_qinq": bpgZone, "sdn_zone_simple": bpgZone, "sdn_zone_vlan": bpgZone, "sdn_zone_vxlan": bpgZone,
+	"sdn_controller_evpn": named("proxmox_sdn_controller", "id"),
+	"sdn_vnet":            named("proxmox_sdn_vnet", "id"),
+	"sdn_subnet":          {to: "proxmox_sdn_subnet", id: joined("vnet", "cidr")},
+
+	"acme_account":         named("proxmox_acme_account", "name"),
+	"acme_dns_plugin":      named("proxmox_acme_plugin", "plugin"),
+	"backup_job":           named("proxmox_backup_job", "id"),
+	"hagroup":              named("proxmox_ha_group", "group"),
+	"harule":               named("proxmox_ha_rule", "rule"),
+	"hardware_mapping_dir": named("proxmox_directory_mapping", "name"),
+	"hardware_mapping_pci": named("proxmox_pci_mapping", "name"),
+	"hardware_mapping_usb": named("proxmox_usb_mapping", "name"),
+	"metrics_server":       named("proxmox_metric_server", "name"),
+
+	"firewall_alias": bpgFirewall, "firewall_ipset": bpgFirewall, "firewall_options": bpgFirewall, "firewall_rules": bpgFirewall,
+	"cluster_firewall": bpgFirewall, "node_firewall": bpgFirewall,
+	"cluster_firewall_security_group": {
+		to: "proxmox_firewall", instead: "A security group is a proxmox_firewall with scope.security_group and foreign = true.",
+		id: func(old oldState) string { return join("/", "security_group", old.text("name")) },
+	},
+	"certificate":      {to: "proxmox_certificate", id: joined("node_name"), instead: "A proxmox_certificate takes its key as a write-only attribute."},
+	"acme_certificate": {to: "proxmox_certificate", id: joined("node_name"), instead: "A proxmox_certificate orders the certificate, for the domains in proxmox_node_settings."},
+	"replication":      {to: "proxmox_replication_job", id: joined("id"), instead: "For a guest of this provider, set its replication attribute and leave the import out."},
+	"haresource":       {instead: "Set the ha attribute of the guest."},
+	"pool_membership":  {instead: "Set the pool attribute of the guest."},
+	"sdn_applier":      {instead: "Write a proxmox_sdn_apply, which needs no import."},
+	"cluster_options":  {instead: "Write a proxmox_cluster_options under another name, which takes over what is configured without an import."},
+
+	"dns": nodeSettings, "hosts": nodeSettings, "time": nodeSettings, "node_config": nodeSettings,
+	"apt_repository": repository, "apt_standard_repository": repository,
+
+	// Both.
+	"pool": named("proxmox_pool", "pool_id", "poolid"),
+
+	// Telmate/proxmox.
+	"vm_qemu":         {to: "proxmox_vm", id: vmid, guest: knownBy("name", "network.macaddr")},
+	"lxc":             {to: "proxmox_container", id: vmid, except: isTemplate, guest: knownBy("hostname", "network.hwaddr")},
+	"lxc_guest":       {to: "proxmox_container", id: vmid, guest: knownBy("name", "network.mac", "networks.*.mac")},
+	"storage_iso":     {to: "proxmox_image", id: fileOn("pve_node")},
+	"lxc_disk":        {instead: "The volume is one of the mount_points of its container."},
+	"cloud_init_disk": {instead: "The file stays in the VM's drive. To manage its content, give the VM a seed."},
+}
+
+// named is a type whose import id is the first of some attributes that is set.
+func named(to string, attributes ...string) source {
+	return source{to: to, id: func(old oldState) string { return old.text(attributes...) }}
+}
+
+// joined is an import id of attributes with slashes between them.
+func joined(attributes ...string) func(oldState) string {
+	return func(old oldState) string {
+		parts := make([]string, len(attributes))
+		for i, name := range attributes {
+			parts[i] = old.text(name)
+		}
+		return join("/", parts...)
+	}
+}
+
+// vmid reads 104, "104" and "pve1/qemu/104". The node is left out: HA may have moved the guest.
+func vmid(old oldState) string {
+	id, err := strconv.Atoi(path.Base(old.text("id")))
+	if err != nil || id <= 0 {
+		return ""
+	}
+	return strconv.Itoa(id)
+}
+
+func knownBy(namePath string, macPaths ...string) func(oldState) (string, []string) {
+	return func(old oldState) (string, []string) {
+		var macs []string
+		for _, mac := range old.texts(macPaths...) {
+			if mac != "00:00:00:00:00:00" { // The loopback device, as the agent reports it.
+				macs = append(macs, strings.ToUpper(mac))
+			}
+		}
+		slices.Sort(macs)
+		return old.text(namePath), slices.Compact(macs)
+	}
+}
+
+func isTemplate(old oldState) string {
+	if !old.isTrue("template") {
+		return ""
+	}
+	return "Guest " + vmid(old) + " is a template, and templates are not adopted. It can be cloned as it is, by its VMID: keep that outside vmid_range, or in vmid_range.except."
+}
+
+func fileOn(nodeAttribute string) func(oldState) string {
+	return func(old oldState) string {
+		id := old.text("id")
+		if node, _, found := strings.Cut(id, "/"); found && !strings.Contains(node, ":") {
+			return id // It has the node already, as after an import.
+		}
+		return join("/", old.text(nodeAttribute), id)
+	}
+}
+
+func isNoImage(old oldState) string {
+	_, file, _ := strings.Cut(old.text("id"), ":")
+	content, _, _ := strings.Cut(file, "/")
+	if slices.Contains([]string{"", "iso", "vztmpl", "import"}, content) {
+		return ""
+	}
+	return "The API of Proxmox VE uploads no files of the content " + content + ". Keep the other provider for this file, or leave the file unmanaged."
+}
+
+func tokenID(old oldState) string { return join("!", old.text("user_id"), old.text("token_name")) }
+
+// tokenSecret cuts the secret out of "user@realm!name=secret".
+func tokenSecret(old oldState) string {
+	value := old.text("value")
+	return value[strings.LastIndex(value, "=")+1:]
+}
+
+func aclID(old oldState) string {
+	principal := cmp.Or(old.text("user_id", "token_id"), join("", "@", old.text("group_id")))
+	return join(":", principal, old.text("role_id"), old.text("path"))
+}
+
+func firewallID(old oldState) string {
+	return cmp.Or(join("/", "vm", old.text("vm_id")), join("/", "container", old.text("container_id")), join("/", "node", old.text("node_name")), "cluster")
+}
