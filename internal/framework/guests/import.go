@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/listing"
 	"terraform-provider-proxmox/internal/framework/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -41,6 +42,9 @@ func (r *Resource) Import(ctx context.Context, req resource.ImportStateRequest, 
 		resp.Diagnostics.Append(req.Identity.GetAttribute(ctx, settings.At("vmid"), &vmid)...)
 		resp.Diagnostics.Append(req.Identity.GetAttribute(ctx, settings.At("uid"), &uid)...)
 		id = strconv.FormatInt(vmid.ValueInt64(), 10)
+		if uid.ValueString() == listing.AdoptUID {
+			id, uid = adopt+id, types.StringNull()
+		}
 	}
 	search := search{kind: r.Kind, client: client, bounds: r.Data.VMIDRange}
 	guest, err := search.find(ctx, id)
@@ -66,6 +70,18 @@ func (r *Resource) Import(ctx context.Context, req resource.ImportStateRequest, 
 	state.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 	framework.SetPrivate(ctx, resp.Private, privateImported, true, &resp.Diagnostics)
 	SaveIdentity(ctx, resp.Identity, state, &resp.Diagnostics)
+}
+
+// nameUnnamed gives an imported guest without a name the host name that Proxmox VE gives it, such
+// as VM104, for as long as the state has that: the attribute is required.
+func (f *Refresh) nameUnnamed(state settings.Document) {
+	name := "VM" + strconv.Itoa(f.Guest.VMID)
+	if f.kind.Kind == proxmox.KindContainer {
+		name = "CT" + strconv.Itoa(f.Guest.VMID)
+	}
+	if attribute := f.kind.NameAttribute; state.Text(attribute) == "" && (f.Importing || f.State.Text(attribute) == name) {
+		state.Values[attribute] = types.StringValue(name)
+	}
 }
 
 // adoptsMark is before the uid for a guest that is being adopted, in the state's note
@@ -164,6 +180,8 @@ func (s *search) byVMID(ctx context.Context, node string, vmid int) (proxmox.Gue
 	switch {
 	case config.Template() && !s.client.OfTemplates():
 		return proxmox.Guest{}, fmt.Errorf("%s %d is a template, not a machine", s.kind, vmid)
+	case s.adopts && s.client.OfTemplates():
+		return proxmox.Guest{}, fmt.Errorf("%s %d is in the template_range, and templates are not adopted: it can be cloned as it is", s.kind, vmid)
 	case !config.Template() && s.client.OfTemplates() && !isBeingMade(config):
 		return proxmox.Guest{}, fmt.Errorf("%s %d is no template", s.kind, vmid)
 	}

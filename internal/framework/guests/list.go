@@ -27,10 +27,10 @@ func NewList(r *Resource, importer listing.Importer) tflist.ListResource {
 // ListResourceConfigSchema describes what can be asked for.
 func (l *ListResource) ListResourceConfigSchema(_ context.Context, _ tflist.ListResourceSchemaRequest, resp *tflist.ListResourceSchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: fmt.Sprintf("The %[1]ss in the provider's `vmid_range` that carry its marker, finished or not; %[1]ss of others and templates are not listed. "+
-			"Each can be imported by its identity. It reads the configuration of each %[1]s in the range that the filters let pass, "+
+		MarkdownDescription: fmt.Sprintf("The %[1]ss in the provider's `vmid_range` that carry its marker, finished or not; templates are not listed. "+
+			"`unmanaged = true` lists those without a marker instead. Each can be imported by its identity. It reads the configuration of each %[1]s in the range that the filters let pass, "+
 			"and with `include_resource` all that an import reads.", l.Kind),
-		Attributes: listing.FilterAttributes(),
+		Attributes: listing.GuestAttributes(),
 	}
 }
 

@@ -63,6 +63,9 @@ type Guest struct {
 	Marker codec.Marker
 	// Volumes are the disks of a VM that is a holder of volumes.
 	Volumes []lifecycle.HeldVolume
+	// unmanaged is set for a guest without a marker that is no template, identifiable where
+	// it has what it is recognized by during its adoption.
+	unmanaged, identifiable bool
 }
 
 // String is what a human knows it by.
@@ -75,7 +78,7 @@ func (g Guest) String() string {
 
 // Guests lists the guests of a kind that are ours: the list resource of a guest.
 func Guests(ctx context.Context, req list.ListRequest, stream *list.ListResultsStream, base *framework.ResourceBase, kind proxmox.Kind, importer Importer) {
-	var filter Filter
+	var filter guestFilter
 	client := Open(ctx, req, stream, base, &filter, base.Data.RequireVMIDRange)
 	if client == nil {
 		return
@@ -83,7 +86,10 @@ func Guests(ctx context.Context, req list.ListRequest, stream *list.ListResultsS
 	search := Search{
 		Kind: importer, Doing: "list " + kind.String() + "s", Timeout: base.Data.Timeouts.Read,
 		Candidates: func(ctx context.Context) ([]Candidate, error) {
-			looks, err := Looks(ctx, client, base.Data.VMIDRange, filter, kind)
+			looks, err := Looks(ctx, client, base.Data.VMIDRange, filter.Filter, kind)
+			if filter.Unmanaged.ValueBool() {
+				return unmanagedCandidates(looks), err
+			}
 			return Candidates(looks, asGuest), err
 		},
 	}
@@ -158,6 +164,8 @@ func look(ctx context.Context, client *proxmox.Client, r proxmox.Resource) (Gues
 	marker, ours := config.Marker()
 	_, holds := lifecycle.HoldsFor(config)
 	guest.Marker = marker
+	guest.unmanaged = !ours && !holds && !config.Template()
+	guest.identifiable = proxmox.Guest{SMBIOSUUID: config.SMBIOSUUID(), MACs: config.MACs()}.Known()
 	if lifecycle.HoldsVolumes(config) {
 		holds, guest.Volumes = true, lifecycle.OwnDisks(config)
 	}

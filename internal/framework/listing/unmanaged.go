@@ -1,0 +1,52 @@
+package listing
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/list/schema"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+)
+
+// AdoptUID is the uid in the identity of an unmanaged guest: an import by that identity adopts it.
+const AdoptUID = "adopt"
+
+// guestFilter is what the list block of a guest asks for.
+type guestFilter struct {
+	Filter
+	Unmanaged types.Bool `tfsdk:"unmanaged"`
+}
+
+// GuestAttributes are the attributes of the list block that [Guests] serves.
+func GuestAttributes() map[string]schema.Attribute {
+	attributes := FilterAttributes()
+	attributes["unmanaged"] = schema.BoolAttribute{
+		Optional: true,
+		MarkdownDescription: "List the guests in `vmid_range` that have no marker, instead of the provider's own. " +
+			"Their identities have `uid = \"adopt\"`, so that importing one adopts the guest. Defaults to `false`.",
+	}
+	return attributes
+}
+
+// unmanagedCandidates are the guests without a marker. One that cannot be adopted is a warning.
+func unmanagedCandidates(looks []Look) []Candidate {
+	candidates := make([]Candidate, len(looks))
+	for i, look := range looks {
+		candidates[i] = func(ctx context.Context) (*Item, error) {
+			guest, _, err := look(ctx)
+			if err != nil || !guest.unmanaged {
+				return nil, err
+			}
+			if !guest.identifiable {
+				return nil, &gapError{fmt.Errorf("%s %d is left out: a VM needs an SMBIOS uuid to be adopted, and a container a network interface", guest.Kind, guest.VMID)}
+			}
+			return &Item{
+				Name:     strings.TrimSpace(fmt.Sprintf("%s (%d, unmanaged)", guest.Name, guest.VMID)),
+				Identity: map[string]attr.Value{"vmid": types.Int64Value(int64(guest.VMID)), "uid": types.StringValue(AdoptUID)},
+			}, nil
+		}
+	}
+	return candidates
+}
