@@ -47,7 +47,7 @@ func main() {
 	} else if err := provider.LogToReaders(); err != nil {
 		log.Fatal(err)
 	}
-	serve := func() tfprotov6.ProviderServer { return provider.Serve(context.Background(), version) }
+	serve := func() tfprotov6.ProviderServer { return provider.ServeAsPlugin(context.Background(), version) }
 	if err := tf6server.Serve(provider.Address, serve, options...); err != nil {
 		log.Fatal(err)
 	}

@@ -30,6 +30,8 @@ type proxmoxProvider struct {
 	env     lookup
 	// clock is nil for the machine's.
 	clock proxmox.Clock
+	// aliases is nil unless the CLI has started this process.
+	aliases proxmox.Aliases
 }
 
 var (
@@ -48,7 +50,16 @@ func New(version string) func() provider.Provider {
 
 // Serve serves the provider to the CLI.
 func Serve(ctx context.Context, version string) tfprotov6.ProviderServer {
-	return &server{Server: packed.Serve(ctx, New(version)())}
+	return serve(ctx, New(version)())
+}
+
+// ServeAsPlugin is [Serve] in a process that the CLI has started, as it does for each alias.
+func ServeAsPlugin(ctx context.Context, version string) tfprotov6.ProviderServer {
+	return serve(ctx, &proxmoxProvider{version: version, env: os.LookupEnv, aliases: newAliasNotes()})
+}
+
+func serve(ctx context.Context, p provider.Provider) tfprotov6.ProviderServer {
+	return &server{Server: packed.Serve(ctx, p)}
 }
 
 // Metadata names the provider: the prefix of its types.
@@ -85,7 +96,7 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	options := settings.options(&resp.Diagnostics)
 	options.UserAgent = fmt.Sprintf("terraform-provider-proxmox/%s Terraform/%s", p.version, req.TerraformVersion)
 	options.Log = framework.Log
-	options.Clock = p.clock
+	options.Clock, options.Aliases = p.clock, p.aliases
 
 	client, err := proxmox.New(options)
 	settings.addErrors(err, &resp.Diagnostics)
