@@ -108,7 +108,7 @@ func providerData(handed any, diags *diag.Diagnostics) *ProviderData {
 	}
 	data, ok := handed.(*ProviderData)
 	if !ok {
-		diags.AddError("Unexpected provider data", "Configure handed over another type than *framework.ProviderData. This is a bug in the provider.")
+		diags.AddError("Unexpected provider data", "Configure passed a type other than *framework.ProviderData. This is a bug in the provider.")
 	}
 	return data
 }

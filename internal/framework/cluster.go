@@ -51,8 +51,8 @@ func FindStorage(ctx context.Context, client *proxmox.Client, storages []proxmox
 		return proxmox.NodeStorage{Storage: name}, true
 	case i < 0:
 		summary = fmt.Sprintf("There is no storage %q on node %s", name, node)
-		detail = "The token sees these there: " + strings.Join(storageNames(storages), ", ") +
-			". Of one that is missing the token may hold neither Datastore.Audit nor Datastore.AllocateSpace."
+		detail = "Storages that the token can see there: " + strings.Join(storageNames(storages), ", ") +
+			". A storage is hidden if the token has neither Datastore.Audit nor Datastore.AllocateSpace on it."
 	case !bool(storages[i].Enabled):
 		summary = fmt.Sprintf("Storage %q is not enabled on node %s", name, node)
 		detail = "It is " + WhyNotEnabled(ctx, client, name) + ". Enable it in Proxmox VE, or choose another."
@@ -60,8 +60,8 @@ func FindStorage(ctx context.Context, client *proxmox.Client, storages []proxmox
 		summary = fmt.Sprintf("Storage %q is not active on node %s", name, node)
 		detail = "Its node cannot reach it right now."
 	case !storages[i].Allows(content):
-		summary = fmt.Sprintf("Storage %q holds no %s", name, contentNames[content])
-		detail = fmt.Sprintf("It allows %s; %s need the content %s.", strings.Join(storages[i].Content, ", "), contentNames[content], content)
+		summary = fmt.Sprintf("Storage %q does not allow %s", name, contentNames[content])
+		detail = fmt.Sprintf("It allows %s; %s need the content type %s.", strings.Join(storages[i].Content, ", "), contentNames[content], content)
 	default:
 		return storages[i], true
 	}

@@ -106,17 +106,17 @@ func (d *ProviderData) RequireVMIDRange(diags *diag.Diagnostics) bool {
 		return true
 	}
 	if d.OfTemplates {
-		diags.AddError("No range of ids for templates is configured", templateRangeRemedy)
+		diags.AddError("No VMID range for templates is configured", templateRangeRemedy)
 		return false
 	}
 	diags.AddError("No VMID range is configured", rangeRemedy)
 	return false
 }
 
-const rangeRemedy = "Guests are only made, changed and destroyed inside a range of ids that is the provider's own. Set it in the provider block, " +
-	"for example vmid_range = { first = 20000, last = 20999 }, or in the environment: PROXMOX_VMID_RANGE=20000-20999."
+const rangeRemedy = "The provider creates, changes and destroys guests only inside a VMID range reserved for it. " +
+	"Set it in the provider block, for example vmid_range = { first = 20000, last = 20999 }, or in the environment: PROXMOX_VMID_RANGE=20000-20999."
 
-const templateRangeRemedy = "Templates are only made, changed and destroyed inside a range of ids that is the provider's own, beside that of guests. " +
+const templateRangeRemedy = "The provider creates, changes and destroys templates only inside a VMID range reserved for them, separate from vmid_range. " +
 	"Set it in the provider block, for example template_range = { first = 9000, last = 9099 }, or in the environment: PROXMOX_TEMPLATE_RANGE=9000-9099."
 
 // RequireNode returns the node that a resource names, else the provider's
@@ -141,8 +141,8 @@ func (d *ProviderData) client(diags *diag.Diagnostics) *proxmox.Client {
 		return nil
 	}
 	diags.AddError("The provider's configuration is not known yet",
-		fmt.Sprintf("%s of the provider block %s on something that does not exist yet, so Proxmox VE cannot be asked. "+
-			"Apply what it depends on first, for example with -target, or give a fixed value.",
+		fmt.Sprintf("%s of the provider block %s on something that does not exist yet, so the provider cannot connect to Proxmox VE. "+
+			"Apply what it depends on first, for example with -target, or set a fixed value.",
 			strings.Join(d.Unknown, ", "), plural(len(d.Unknown), "depends", "depend")))
 	return nil
 }

@@ -56,17 +56,17 @@ func TestAddError(t *testing.T) {
 		},
 		"a tag is not for everybody": {
 			said(http.StatusForbidden, "Permission check failed (/, Sys.Modify for modifying tag 'prod')"),
-			[]string{`lacks Sys.Modify on /, which the tag "prod" takes`},
+			[]string{`lacks Sys.Modify on /, which the tag "prod" requires`},
 			[]string{"registered-tags", "user-tag-access", "another tag"},
 		},
 		"only root may": {
 			said(http.StatusInternalServerError, "only root can set 'args' config"),
-			[]string{"may not"},
-			[]string{"even to one of root's"},
+			[]string{"permission denied"},
+			[]string{"even to root's own"},
 		},
 		"a digest that no longer holds": {
 			said(http.StatusInternalServerError, "checksum mismatch (file change by other user?)"),
-			[]string{"somebody changed it meanwhile"},
+			[]string{"changed concurrently"},
 			[]string{"Apply again"},
 		},
 		"a locked guest": {
@@ -76,12 +76,12 @@ func TestAddError(t *testing.T) {
 		},
 		"a lock that was not to be had": {
 			said(http.StatusInternalServerError, "can't lock file '/var/lock/qemu-server/lock-20000.conf' - got timeout"),
-			[]string{"held the lock too long"},
-			[]string{"Nothing was begun"},
+			[]string{"timed out waiting for another operation's lock"},
+			[]string{"Nothing was started"},
 		},
 		"an id that is taken": {
 			said(http.StatusInternalServerError, "unable to create VM 20000: config file already exists"),
-			[]string{"exists already"},
+			[]string{"already exists"},
 			[]string{"never taken over"},
 		},
 		"a task that failed": {
@@ -106,13 +106,13 @@ func TestAddError(t *testing.T) {
 		},
 		"a storage for other content": {
 			said(http.StatusInternalServerError, "storage 'seeds' does not support vm images"),
-			[]string{"does not hold this kind of content"},
+			[]string{"does not allow this content type"},
 			[]string{"pvesm set"},
 		},
 		"a pool that is not there": {
 			said(http.StatusForbidden, "Permission check failed (pool 'nope' does not exist)"),
 			[]string{"pool 'nope' does not exist"},
-			[]string{"depend on the resource that makes it"},
+			[]string{"depends_on to that resource"},
 		},
 		"a guest that PVE does not find": {
 			said(http.StatusInternalServerError, "Configuration file 'nodes/pve1/qemu-server/20000.conf' does not exist"),
@@ -121,7 +121,7 @@ func TestAddError(t *testing.T) {
 		},
 		"a time that ran out": {
 			fmt.Errorf("wait for the agent: %w", context.DeadlineExceeded),
-			[]string{"its time ran out"},
+			[]string{"timed out"},
 			[]string{"timeouts"},
 		},
 		"a node that is down": {
@@ -141,38 +141,38 @@ func TestAddError(t *testing.T) {
 		},
 		"a lost answer": {
 			&apierrors.LostAnswerError{Method: "POST", Path: "/nodes/pve1/qemu/9000/clone", Err: errors.New("EOF")},
-			[]string{"answer was lost"},
+			[]string{"response from Proxmox VE was lost"},
 			[]string{"POST /nodes/pve1/qemu/9000/clone", "may or may not"},
 		},
 		"an interrupted wait": {
 			&apierrors.InterruptedError{UPID: upid, Err: context.DeadlineExceeded},
-			[]string{"wait ended"},
+			[]string{"stopped waiting"},
 			[]string{"UPID:pve1:", "timeouts"},
 		},
 		"a stranger": {
 			&proxmox.OwnershipError{Standing: proxmox.Stranger, VMID: 20000, Node: "pve1", UID: "7d9c1f6e-0000-4000-8000-000000000001", Detail: "it carries another guest's marker"},
-			[]string{"not the provider's own"},
-			[]string{"VM 20000", "another guest's marker", "Nothing was done", "shows the guest that was made here as gone"},
+			[]string{"not managed by this provider"},
+			[]string{"VM 20000", "another guest's marker", "Nothing was done", "shows the original guest as deleted"},
 		},
 		"a stranger that nobody took for ours": {
 			&proxmox.OwnershipError{Standing: proxmox.Stranger, VMID: 20000, Node: "pve1", Detail: "it carries no marker"},
-			[]string{"not the provider's own"},
+			[]string{"not managed by this provider"},
 			[]string{"VM 20000 on pve1 was not made here", "Nothing was done", "adopt:20000"},
 		},
 		"a guest that is gone": {
 			&proxmox.OwnershipError{Standing: proxmox.Gone, VMID: 20000, UID: "7d9c1f6e-0000-4000-8000-000000000001"},
 			[]string{"does not exist any more"},
-			[]string{"The next plan shows it as gone"},
+			[]string{"The next plan shows it as deleted"},
 		},
 		"a guest that never was": {
 			&proxmox.OwnershipError{Standing: proxmox.Gone, VMID: 20000},
 			[]string{"there is no such guest"},
-			[]string{"VM 20000 does not exist.", "Check its id"},
+			[]string{"VM 20000 does not exist.", "Check its VMID"},
 		},
 		"a damaged marker": {
 			&proxmox.OwnershipError{Standing: proxmox.Damaged, VMID: 20000, UID: "7d9c1f6e-0000-4000-8000-000000000001"},
-			[]string{"marker is gone"},
-			[]string{"terraform-proxmox-uid=7d9c1f6e-0000-4000-8000-000000000001/20000", "restore_marker = true", "put the line back"},
+			[]string{"marker is missing"},
+			[]string{"terraform-proxmox-uid=7d9c1f6e-0000-4000-8000-000000000001/20000", "restore_marker = true", "add the marker"},
 		},
 		"a guest that may not be read": {
 			&proxmox.OwnershipError{Standing: proxmox.Unreadable, VMID: 20000},
@@ -186,7 +186,7 @@ func TestAddError(t *testing.T) {
 		},
 		"a taken id": {
 			&proxmox.TakenError{VMID: 20007, Detail: "VM 20007 \"other\""},
-			[]string{"id is taken"},
+			[]string{"VMID is already in use"},
 			[]string{"20007", "other", "another vmid"},
 		},
 		"an exhausted range": {
@@ -202,13 +202,13 @@ func TestAddError(t *testing.T) {
 		"no range": {proxmox.ErrNoRange, []string{"no VMID range"}, []string{"PROXMOX_VMID_RANGE"}},
 		"an id outside the range": {
 			&proxmox.OutOfRangeError{VMID: 100, Range: proxmox.VMIDRange{First: 20000, Last: 20009}},
-			[]string{"outside vmid_range"},
+			[]string{"outside the configured range"},
 			[]string{"100", "20000-20009"},
 		},
 		"a protected guest": {lifecycle.ErrProtected, []string{"protected"}, []string{"Nothing was stopped", "protection = false"}},
 		"a container whose lock nobody lifts": {
 			&lifecycle.AbandonedError{Kind: proxmox.KindContainer, VMID: 20007, Node: "pve1", Err: errors.New("it is locked")},
-			[]string{"left it locked"},
+			[]string{"stale lock"},
 			[]string{"pct unlock 20007", "pct destroy 20007"},
 		},
 		"a held guest": {
@@ -218,7 +218,7 @@ func TestAddError(t *testing.T) {
 		},
 		"a lock that nobody lifts": {
 			&lifecycle.AbandonedError{VMID: 20007, Node: "pve1", Err: &proxmox.OwnershipError{Standing: proxmox.Stub, VMID: 20007, Node: "pve1"}},
-			[]string{"left it locked"},
+			[]string{"stale lock"},
 			[]string{"qm unlock 20007", "root on node pve1"},
 		},
 		"anything else": {

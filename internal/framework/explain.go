@@ -48,7 +48,7 @@ func withLog(err error, said string) string {
 	if !errors.As(err, &task) || len(task.LogTail) == 0 {
 		return said
 	}
-	return fmt.Sprintf("%s\n\nThe end of the task's log (%s):\n  %s", said, task.UPID, strings.Join(task.LogTail, "\n  "))
+	return fmt.Sprintf("%s\n\nLast lines of the task log (%s):\n  %s", said, task.UPID, strings.Join(task.LogTail, "\n  "))
 }
 
 // keptLost explains what to do where there is nothing left to keep. It is the user who
@@ -59,9 +59,9 @@ func keptLost(err error) (explanation, bool) {
 		return explanation{}, false
 	}
 	return explanation{
-		cause: "a volume that is to be kept is gone",
-		remedy: fmt.Sprintf("Somebody has destroyed the container that had %[1]s, or has taken the volume out of it; nothing was changed now. "+
-			"Where it is not to be had back, take %[1]s out of reinstall.keep and apply: the container gets a new, empty volume there.", lost.Slot),
+		cause: "a volume in reinstall.keep is missing",
+		remedy: fmt.Sprintf("The container that had %[1]s was destroyed, or the volume was removed from it, outside Terraform. Nothing was changed. "+
+			"If the volume cannot be recovered, remove %[1]s from reinstall.keep and apply: the container gets a new, empty volume there.", lost.Slot),
 	}, true
 }
 
@@ -71,9 +71,9 @@ func stopped(err error) (explanation, bool) {
 	if !errors.As(err, &task) {
 		return explanation{}, false
 	}
-	const rest = "Nothing is left of the file. "
+	const rest = "The partial file was removed. "
 	if errors.Is(err, context.DeadlineExceeded) {
-		return explanation{cause: "its time ran out", remedy: rest + "Give it more time in timeouts, the resource's or the provider's, and apply again."}, true
+		return explanation{cause: "timed out", remedy: rest + "Increase timeouts on the resource or the provider, and apply again."}, true
 	}
 	return explanation{cause: "it was interrupted", remedy: rest + "Apply again."}, true
 }
@@ -84,10 +84,9 @@ func interrupted(err error) (explanation, bool) {
 		return explanation{}, false
 	}
 	return explanation{
-		cause: "the wait ended before Proxmox VE did",
-		said:  fmt.Sprintf("The task %s may still be running: %v.", wait.UPID, wait.Err),
-		remedy: "Nothing is lost: the task goes on in Proxmox VE, and the next apply looks at how it ended. " +
-			"If it was the deadline that ended the wait, give the operation more time in the resource's timeouts.",
+		cause:  "stopped waiting for a task that may still be running",
+		said:   fmt.Sprintf("The task %s may still be running: %v.", wait.UPID, wait.Err),
+		remedy: "Nothing is lost: the task continues in Proxmox VE, and the next apply checks its result. If the wait timed out, increase the resource's timeouts.",
 	}, true
 }
 
@@ -97,8 +96,8 @@ func lostAnswer(err error) (explanation, bool) {
 		return explanation{}, false
 	}
 	return explanation{
-		cause: "Proxmox VE's answer was lost",
-		said:  fmt.Sprintf("%s %s was sent, but the connection ended before the answer: %v.", lost.Method, lost.Path, lost.Err),
+		cause: "the response from Proxmox VE was lost",
+		said:  fmt.Sprintf("%s %s was sent, but the connection closed before the response arrived: %v.", lost.Method, lost.Path, lost.Err),
 		remedy: "It may or may not have been done. The next plan shows which; " +
 			"apply again once the node can be reached.",
 	}, true
@@ -121,13 +120,13 @@ func connection(err error) (explanation, bool) {
 		return explanation{
 			cause:  "the endpoint belongs to another cluster",
 			said:   sentence(cluster.Error()),
-			remedy: "Nothing was asked of it. Correct endpoint or fallback_endpoints, or cluster if it was renamed.",
+			remedy: "No other request was sent to it. Correct endpoint or fallback_endpoints, or update cluster if the cluster was renamed.",
 		}, true
 	case apierrors.IsUnavailable(err):
 		return explanation{
 			cause: "the node cannot be reached",
-			remedy: "Nothing is known about what is on it, so the state is left as it was. Check that the endpoint is right, that the node is up " +
-				"and that port 8006 is open from here; fallback_endpoints names further nodes to ask.",
+			remedy: "The state is unchanged. Check that the endpoint is correct, that the node is up and that port 8006 is reachable from here. " +
+				"To fail over to other nodes, set fallback_endpoints.",
 		}, true
 	default:
 		return explanation{}, false
@@ -140,8 +139,8 @@ func refused(err error) (explanation, bool) {
 		return explanation{
 			cause: "the API token is not accepted",
 			said:  answered(err),
-			remedy: "The token was deleted or has expired, its secret was issued anew, or the id names another token or realm. " +
-				"Check token_id (user@realm!name), list the tokens with `pveum user token list <user>@<realm>`, and give the secret that belongs to it.",
+			remedy: "The token was deleted or has expired, its secret was regenerated, or the id names another token or realm. " +
+				"Check token_id (user@realm!name), list the tokens with `pveum user token list <user>@<realm>`, and set the matching secret.",
 		}, true
 	}
 	if !apierrors.IsPermission(err) {
@@ -150,8 +149,8 @@ func refused(err error) (explanation, bool) {
 	where, lacking, known := privileges.Refused(err)
 	if !known {
 		return explanation{
-			cause:  "the API token may not do it",
-			remedy: "What only root may do is refused to every API token, even to one of root's.\n\n" + Separation,
+			cause:  "permission denied",
+			remedy: "Operations that are restricted to root@pam are denied to every API token, even to root's own.\n\n" + Separation,
 		}, true
 	}
 	if tag, ok := apierrors.RefusedTag(err); ok {
@@ -166,9 +165,10 @@ func refused(err error) (explanation, bool) {
 // refusedTag explains that not everybody gives and takes every tag.
 func refusedTag(tag, where, privilege string) explanation {
 	return explanation{
-		cause: fmt.Sprintf("the API token lacks %s on %s, which the tag %q takes", privilege, where, tag),
-		remedy: "The cluster registers the tag, or limits the tags that users may give and take (registered-tags and user-tag-access, in Proxmox VE under Datacenter, Options). " +
-			"Choose another tag, have it released there, or grant the privilege, which also allows to change the cluster's own settings.\n\n" + Separation,
+		cause: fmt.Sprintf("the API token lacks %s on %s, which the tag %q requires", privilege, where, tag),
+		remedy: "The tag is a registered tag, or the cluster restricts which tags users may add and remove (registered-tags and user-tag-access, in " +
+			"Proxmox VE under Datacenter, Options). Choose another tag, allow this one there, or grant the privilege, which also allows changing " +
+			"the cluster's settings.\n\n" + Separation,
 	}
 }
 
@@ -180,18 +180,15 @@ func grant(where string, lacking []string) string {
 			fmt.Fprintf(&text, "%s is needed to %s.\n", privilege, strings.Join(purposes, ", to "))
 		}
 	}
-	fmt.Fprintf(&text, "Give the token a role that holds %s, for example:\n"+
-		"  pveum role add Terraform --privs %q\n"+
-		"  pveum acl modify %s --tokens '<user>@<realm>!<name>' --roles Terraform\n"+
-		"(--users '<user>@<realm>' where a user signs in with a password).\n\n",
+	fmt.Fprintf(&text, "Give the token a role with %s, for example:\n  pveum role add Terraform --privs %q\n  pveum acl modify %s --tokens "+
+		"'<user>@<realm>!<name>' --roles Terraform\n(--users '<user>@<realm>' if you log in with a password).\n\n",
 		strings.Join(lacking, " or "), lacking[0], where)
 	if slices.Contains(lacking, "Datastore.Allocate") {
-		text.WriteString("It also allows to delete backups, templates and disks, and to edit the storage: " +
-			"grant it on a dedicated storage that holds nothing but seeds.\n\n")
+		text.WriteString("It also allows deleting backups, templates and disks, and editing the storage: grant it on a dedicated storage that contains only seeds.\n\n")
 	}
 	if strings.HasPrefix(where, "/vms/") {
-		text.WriteString("Where the guest is in a pool, grant it on /pool/<pool> instead: that holds for all guests in it, also for one that replaces this one, " +
-			"and ends when the guest leaves the pool.\n\n")
+		text.WriteString("If the guest is in a pool, grant it on /pool/<pool> instead: that applies to all guests in the pool, including a replacement of this " +
+			"one, until they leave the pool.\n\n")
 	}
 	return text.String() + Separation
 }
@@ -202,12 +199,11 @@ func answered(err error) string {
 	if !errors.As(err, &answer) {
 		return ""
 	}
-	return fmt.Sprintf("%s %s was answered with %d %s", answer.Method, answer.Path, answer.Status, sentence(answer.Reason))
+	return fmt.Sprintf("%s %s returned %d %s", answer.Method, answer.Path, answer.Status, sentence(answer.Reason))
 }
 
 // Separation is what surprises most about tokens, in a sentence.
-const Separation = "A token with privilege separation has no rights of its own user: it holds only what is granted to the token itself, " +
-	"and never more than the user holds too."
+const Separation = "A token with privilege separation does not inherit its user's privileges: each privilege must be granted both to the token and to the user."
 
 // conflict explains what somebody else did or is doing.
 func conflict(err error) (explanation, bool) {
@@ -215,30 +211,30 @@ func conflict(err error) (explanation, bool) {
 	switch {
 	case apierrors.IsDigestMismatch(err):
 		return explanation{
-			cause:  "somebody changed it meanwhile",
-			remedy: "Nothing was written. Apply again: the plan then shows what is there now.",
+			cause:  "it was changed concurrently",
+			remedy: "Nothing was written. Apply again: the new plan includes the other change.",
 		}, true
 	case apierrors.IsLockTimeout(err):
 		return explanation{
-			cause:  "another operation held the lock too long",
-			remedy: "Nothing was begun. Apply again; if it happens often, set limits.tasks_per_storage or lower -parallelism.",
+			cause:  "timed out waiting for another operation's lock",
+			remedy: "Nothing was started. Apply again; if it happens often, set limits.tasks_per_storage or lower -parallelism.",
 		}, true
 	case errors.As(err, &locked) || apierrors.IsLocked(err):
 		return explanation{
 			cause: "the guest is locked by another operation",
-			remedy: "A backup, clone, migration or snapshot is at work on it. Apply again when it has ended. " +
-				"A lock that a crash left behind is removed on the node with `qm unlock <vmid>`, or `pct unlock <vmid>` for a container.",
+			remedy: "A backup, clone, migration or snapshot is in progress. Apply again when it has finished. " +
+				"To remove a stale lock after a crash, run `qm unlock <vmid>` on the node, or `pct unlock <vmid>` for a container.",
 		}, true
 	case apierrors.IsStillRunning(err):
 		return explanation{
 			cause: "the guest did not shut down in time",
-			remedy: "Its system hangs, or does not hear the request. Give it more time by stop.shutdown_timeout, " +
-				"or stop it hard in Proxmox VE. A restart that was to bring changes into force is done by starting it again there.",
+			remedy: "Its operating system hangs or ignores the shutdown request. Increase stop.shutdown_timeout, or force a stop in Proxmox VE. " +
+				"If this was a reboot to apply pending changes, start the guest there afterwards.",
 		}, true
 	case apierrors.IsExists(err):
 		return explanation{
-			cause:  "it exists already and is not the provider's own",
-			remedy: "What exists is never taken over. Choose another id or name, or import it if it is meant to be managed here.",
+			cause:  "it already exists and is not managed by this resource",
+			remedy: "Existing objects are never taken over automatically. Choose another id or name, or import it to manage it here.",
 		}, true
 	default:
 		return explanation{}, false
@@ -250,34 +246,34 @@ func missing(err error) (explanation, bool) {
 	switch {
 	case apierrors.IsContentRefused(err):
 		return explanation{
-			cause: "the storage does not hold this kind of content",
-			remedy: "Choose another storage, or allow the content on it: `pvesm set <storage> --content …` sets the whole list. " +
-				"Disks of VMs are images, ISO images iso, container volumes rootdir.",
+			cause: "the storage does not allow this content type",
+			remedy: "Choose another storage, or enable the content type: `pvesm set <storage> --content …` replaces the whole list. " +
+				"VM disks need images, ISO images need iso, and container volumes need rootdir.",
 		}, true
 	case apierrors.IsNoStorage(err):
 		return explanation{
 			cause:  "the node has no such storage",
-			remedy: "The storage does not exist, is disabled, or is not offered on this node. `pvesm status` on the node shows what is.",
+			remedy: "The storage does not exist, is disabled, or is not available on this node. `pvesm status` on the node lists its storages.",
 		}, true
 	case apierrors.IsNoBridge(err):
 		return explanation{
 			cause:  "the node has no such bridge",
-			remedy: "The proxmox_node data source lists a node's bridges. Each node has its own: a guest only starts where its bridge is.",
+			remedy: "The proxmox_node data source lists a node's bridges. Bridges are configured per node, and a guest starts only on a node that has its bridge.",
 		}, true
 	case apierrors.IsNoSpace(err):
 		return explanation{
 			cause:  "the storage is full",
-			remedy: "Free space on it, or choose another one. What was begun is removed by Proxmox VE or shows in the next plan.",
+			remedy: "Free space on it, or choose another storage. Anything partly created is removed by Proxmox VE or shows in the next plan.",
 		}, true
 	case apierrors.IsNotImplemented(err):
 		return explanation{
-			cause:  "this version of Proxmox VE does not know the call",
+			cause:  "this version of Proxmox VE does not support the API call",
 			remedy: "The provider needs Proxmox VE 8.4 or 9.",
 		}, true
 	case apierrors.IsNotFound(err):
 		return explanation{
 			cause:  cmp.Or(apierrors.NotFound(err), "it does not exist"),
-			remedy: "Check its name or id. If it is still to be made, let this depend on the resource that makes it.",
+			remedy: "Check its name or id. If another resource creates it, add a reference or depends_on to that resource.",
 		}, true
 	default:
 		return explanation{}, false
@@ -286,12 +282,12 @@ func missing(err error) (explanation, bool) {
 
 // late explains what ended before Proxmox VE had given an answer.
 func late(err error) (explanation, bool) {
-	const after = "What Proxmox VE had begun goes on, and the next plan shows what came of it. "
+	const after = "Tasks that Proxmox VE has already started continue, and the next plan shows their result. "
 	switch {
 	case errors.Is(err, context.Canceled):
 		return explanation{cause: "it was interrupted", remedy: after + "Apply again."}, true
 	case errors.Is(err, context.DeadlineExceeded):
-		return explanation{cause: "its time ran out", remedy: after + "Give it more time in timeouts, the resource's or the provider's, and apply again."}, true
+		return explanation{cause: "timed out", remedy: after + "Increase timeouts on the resource or the provider, and apply again."}, true
 	default:
 		return explanation{}, false
 	}

@@ -23,11 +23,11 @@ func fence(err error) (explanation, bool) {
 		return explanation{
 			cause: "it is not in the fence scope",
 			said:  sentence(err.Error()) + " Nothing was stopped.",
-			remedy: "Fencing is the one thing that reaches guests which the provider does not own, and only those that are listed in the provider block: " +
-				"fence_scope = { vmids = [101] } for guests, fence_scope = { nodes = [\"pve2\"] } for nodes.",
+			remedy: "Fencing can stop unmanaged guests, so its targets must be listed in the provider block: fence_scope = { vmids = [101] } for guests, " +
+				"fence_scope = { nodes = [\"pve2\"] } for nodes.",
 		}, true
 	case errors.As(err, &unfit):
-		return explanation{cause: "the command does not fit the guest", said: sentence(unfit.Error()) + " Nothing was done."}, true
+		return explanation{cause: "the command is not possible for this guest or its current state", said: sentence(unfit.Error()) + " Nothing was done."}, true
 	case errors.As(err, &refusal):
 		e := explanation{
 			cause: "the check " + refusal.Check + " failed",
@@ -39,9 +39,9 @@ func fence(err error) (explanation, bool) {
 		return e, true
 	case errors.As(err, &unproven):
 		return explanation{
-			cause: "it could not be proven",
-			remedy: "It was begun, and goes on in Proxmox VE. Nothing that relies on the fence should go on: apply again, which looks again, " +
-				"or prove it by another path.",
+			cause: "the result could not be verified",
+			remedy: "The operation was started and continues in Proxmox VE. Do not proceed with anything that relies on the fence: apply again to check " +
+				"again, or verify it by other means.",
 		}, true
 	default:
 		return explanation{}, false
@@ -51,7 +51,7 @@ func fence(err error) (explanation, bool) {
 // explainBegun adds to the cause what the fence has done by now.
 func explainBegun(begun *fencing.BegunError) explanation {
 	e := explain(begun.Err)
-	e.cause = cmp.Or(e.cause, "it failed when it had begun")
+	e.cause = cmp.Or(e.cause, "it failed after it had started")
 	e.said += "\n\n" + sentence(begun.Outcome())
 	return e
 }

@@ -24,16 +24,14 @@ func AddLacks(diags *diag.Diagnostics, action string, held proxmox.Permissions, 
 		return false
 	}
 	if held.Empty() {
-		diags.AddError("Cannot "+action+": the API token holds no privileges at all",
-			"It is accepted, but nothing is granted to it.\n\n"+Separation+"\n\n"+
-				"Grant roles to the token itself (`pveum acl modify <path> --tokens '<user>@<realm>!<name>' --roles <role>`) as well as to its user, "+
-				"or make a token without privilege separation (`pveum user token modify <user>@<realm> <name> --privsep 0`), which holds what its user holds.\n\n"+
-				"What is needed:\n"+strings.Join(lines, "\n"))
+		diags.AddError("Cannot "+action+": the API token has no privileges",
+			"The token is valid, but nothing is granted to it.\n\n"+Separation+"\n\nGrant roles to the token itself (`pveum acl modify <path> --tokens '<user>@<realm>!<name>' --roles <role>`) as well as to its "+
+				"user, or turn off privilege separation (`pveum user token modify <user>@<realm> <name> --privsep 0`) so that it has its user's "+
+				"privileges.\n\nRequired privileges:\n"+strings.Join(lines, "\n"))
 		return true
 	}
 	diags.AddError(fmt.Sprintf("Cannot %s: the API token lacks %s", action, plural(len(lines), "a privilege", "privileges")),
-		"These are missing:\n"+strings.Join(lines, "\n")+"\n\n"+
-			"A place in braces stands for any object of that kind; what is granted on a pool holds for its guests.\n\n"+Separation)
+		"These are missing:\n"+strings.Join(lines, "\n")+"\n\nA name in braces is a placeholder for any object of that kind. Privileges granted on a pool apply to its guests.\n\n"+Separation)
 	return true
 }
 

@@ -17,9 +17,10 @@ func ownership(err error) (explanation, bool) {
 	)
 	if errors.As(err, &abandoned) {
 		return explanation{
-			cause: "a task that is no more left it locked",
+			cause: "the guest has a stale lock from a task that is no longer running",
 			said:  sentence(abandoned.Error()),
-			remedy: fmt.Sprintf("No API token may lift that lock. As root on node %[1]s: `%[2]s unlock %[3]d`, and, if it is half-made and nobody misses it, `%[2]s destroy %[3]d`. Then apply again.",
+			remedy: fmt.Sprintf("An API token cannot remove this lock. As root on node %[1]s, run `%[2]s unlock %[3]d`; if the guest is incomplete and not needed, also "+
+				"run `%[2]s destroy %[3]d`. Then apply again.",
 				abandoned.Node, toolOf(abandoned.Kind), abandoned.VMID),
 		}, true
 	}
@@ -44,37 +45,37 @@ func creation(err error) (explanation, bool) {
 	switch {
 	case errors.As(err, &ledger):
 		return explanation{
-			cause: "its id cannot be reserved",
+			cause: "its VMID cannot be reserved",
 			said:  sentence(ledger.Error()),
-			remedy: fmt.Sprintf("Have proxmox_connection create the pool that defaults.pool names (pool = %q, and let the guests depend on it), "+
-				"and grant Pool.Allocate and Pool.Audit on /pool/%s, propagating.", ledger.Pool, ledger.Pool),
+			remedy: fmt.Sprintf("Create the pool of defaults.pool with proxmox_connection (pool = %q, and make the guests depend on it), and grant Pool.Allocate and "+
+				"Pool.Audit on /pool/%s with propagation.", ledger.Pool, ledger.Pool),
 		}, true
 	case errors.As(err, &unfinished):
 		return explanation{
 			cause: "an earlier run left it unfinished",
 			said:  sentence(unfinished.Error()),
-			remedy: fmt.Sprintf("To finish it: `terraform import <address> %d`, then apply. To begin anew: destroy %s %d in Proxmox VE, then apply.",
+			remedy: fmt.Sprintf("To finish it: `terraform import <address> %d`, then apply. To start over: destroy %s %d in Proxmox VE, then apply.",
 				unfinished.VMID, unfinished.Kind, unfinished.VMID),
 		}, true
 	case errors.As(err, &taken):
 		return explanation{
-			cause: "the id is taken",
+			cause: "the VMID is already in use",
 			said:  sentence(taken.Error()),
-			remedy: "Choose another vmid, or leave it out: then a free one is taken. " +
-				"If it is the guest that this one replaces, remove create_before_destroy here and from what depends on the guest, which passes it on: two guests cannot have one id.",
+			remedy: "Choose another vmid, or omit it to get a free one. If the VMID belongs to the guest that this one replaces, remove " +
+				"create_before_destroy from this resource and from those that depend on it, which pass it on: two guests cannot have the same VMID.",
 		}, true
 	case errors.As(err, &exhausted) && exhausted.Entry != "":
 		return explanation{
 			cause: "vmid_range is exhausted",
 			said:  sentence(exhausted.Error()),
-			remedy: fmt.Sprintf("A guest with that id was made and destroyed, or somebody made the pool by hand. To use the ids below it, delete it on a node: `pveum pool delete %s`. "+
-				"Ids of destroyed guests may come back then. Or raise vmid_range.last.", exhausted.Entry),
+			remedy: fmt.Sprintf("A guest with that VMID was created and destroyed, or the pool was created manually. "+
+				"To use the ids below it, run `pveum pool delete %s` on a node; ids of destroyed guests may then be reused. Or raise vmid_range.last.", exhausted.Entry),
 		}, true
 	case errors.As(err, &exhausted):
 		return explanation{
 			cause:  "vmid_range is exhausted",
 			said:   sentence(exhausted.Error()),
-			remedy: "Raise vmid_range.last, or PROXMOX_VMID_RANGE where it comes from there.",
+			remedy: "Raise vmid_range.last, or PROXMOX_VMID_RANGE if the range is set there.",
 		}, true
 	case errors.Is(err, proxmox.ErrNoRange):
 		return explanation{cause: "no VMID range is configured", remedy: rangeRemedy}, true
@@ -89,14 +90,15 @@ func boundary(err error) (explanation, bool) {
 	switch {
 	case errors.As(err, &outside):
 		return explanation{
-			cause:  "the id lies outside vmid_range",
+			cause:  "the VMID is outside the configured range",
 			said:   sentence(outside.Error()),
-			remedy: "Nothing outside vmid_range is ever made, changed or destroyed.",
+			remedy: "Guests are created only in vmid_range, and templates only in template_range. Choose a vmid in that range, or widen the range.",
 		}, true
 	case errors.Is(err, lifecycle.ErrProtected):
 		return explanation{
-			cause:  "it is protected",
-			remedy: "Nothing was stopped or destroyed. Set protection = false and apply that first, also where Proxmox VE or the template turned the protection on.",
+			cause: "it is protected",
+			remedy: "Nothing was stopped or destroyed. Set protection = false and apply that first, even if protection was enabled in Proxmox VE or " +
+				"inherited from the template.",
 		}, true
 	default:
 		return explanation{}, false
@@ -114,11 +116,11 @@ func toolOf(kind proxmox.Kind) string {
 func standingCause(refusal *proxmox.OwnershipError) string {
 	switch refusal.Standing {
 	case proxmox.Damaged:
-		return "the guest's marker is gone"
+		return "the guest's ownership marker is missing"
 	case proxmox.Stub:
 		return "the guest is being cloned or destroyed"
 	case proxmox.Stranger:
-		return "the guest is not the provider's own"
+		return "the guest is not managed by this provider"
 	case proxmox.Gone:
 		if refusal.UID == "" {
 			return "there is no such guest"
@@ -129,7 +131,7 @@ func standingCause(refusal *proxmox.OwnershipError) string {
 	case proxmox.Unreachable:
 		return "the guest's node cannot be reached"
 	case proxmox.OutOfRange:
-		return "the guest lies outside vmid_range"
+		return "the guest is outside vmid_range"
 	case proxmox.Ours, proxmox.Unfinished:
 	}
 	return "the guest may not be changed"
@@ -138,30 +140,30 @@ func standingCause(refusal *proxmox.OwnershipError) string {
 func standingRemedy(refusal *proxmox.OwnershipError) string {
 	switch refusal.Standing {
 	case proxmox.Damaged:
-		return "Somebody edited the description and deleted the line by which the provider knows its guests. " +
-			"Set restore_marker = true in the guest's own resource, or put the line back into the guest's description (Notes), alone on a line, and apply again."
+		return "The line that marks the guest as managed by this provider was deleted from its description. " +
+			"Set restore_marker = true in the guest's own resource, or add the marker to the guest's description (Notes) on a line of its own, and apply again."
 	case proxmox.Stub:
-		return "Apply again when that has ended."
+		return "Apply again when that has finished."
 	case proxmox.Stranger:
 		if refusal.UID == "" {
-			return "Nothing was done to it. Only guests that this provider made or adopted are changed: " +
-				fmt.Sprintf("to hand it over, import it with the id adopt:%d and apply.", refusal.VMID)
+			return "Nothing was done to it. The provider changes only guests that it created or adopted: " +
+				fmt.Sprintf("to adopt this one, import it with the id adopt:%d and apply.", refusal.VMID)
 		}
-		return "Another guest has taken the id, or the marker in its description is another's. Nothing was done to it. " +
-			"The next plan shows the guest that was made here as gone."
+		return "Another guest has taken the VMID, or its description has another guest's marker. Nothing was done to it. " +
+			"The next plan shows the original guest as deleted."
 	case proxmox.Gone:
 		if refusal.UID == "" {
-			return "Check its id. If it is still to be made, let this depend on the resource that makes it."
+			return "Check its VMID. If another resource creates it, add a reference or depends_on to that resource."
 		}
-		return "The next plan shows it as gone."
+		return "The next plan shows it as deleted."
 	case proxmox.Unreadable:
 		return fmt.Sprintf("Give the token VM.Audit on /vms/%d or on the guest's pool, then apply again. "+
-			"Rights that come from a pool end when the guest leaves the pool.", refusal.VMID)
+			"Privileges granted on a pool stop applying when the guest leaves the pool.", refusal.VMID)
 	case proxmox.Unreachable:
-		return "Nothing is known about it until the node is back, so its state is kept as it was. Apply again then."
+		return "Its last known state is kept. Apply again when the node is back."
 	case proxmox.OutOfRange:
-		return "Nothing outside vmid_range is ever changed. If the range was made smaller, widen it again, " +
-			"or forget the guest with `terraform state rm` or a `removed` block."
+		return "Guests are managed only in vmid_range, and templates only in template_range. " +
+			"If the range was narrowed, widen it again, or remove the guest from the state with `terraform state rm` or a `removed` block."
 	case proxmox.Ours, proxmox.Unfinished:
 	}
 	return ""

@@ -28,7 +28,7 @@ func GetPrivate[T any](ctx context.Context, from PrivateReader, key string, diag
 	}
 	if err := json.Unmarshal(raw, &value); err != nil {
 		diags.AddError("Unreadable private state",
-			"What the provider keeps under \""+key+"\" beside the state cannot be read: "+err.Error()+".\n\n"+
+			"The provider's private state \""+key+"\" cannot be read: "+err.Error()+".\n\n"+
 				"It was written by another version of the provider, or edited.")
 		return value, false
 	}

@@ -30,7 +30,7 @@ type Use struct {
 func (u Use) Check(ctx context.Context, client *proxmox.Client, diags *diag.Diagnostics) bool {
 	held, lacks, err := u.lacks(ctx, client)
 	if err != nil {
-		AddError(diags, "find out what the token may do", err)
+		AddError(diags, "read the API token's privileges", err)
 		return false
 	}
 	return !AddLacks(diags, u.Action, held, lacks)
@@ -41,7 +41,7 @@ func (u Use) Check(ctx context.Context, client *proxmox.Client, diags *diag.Diag
 func (u Use) lacks(ctx context.Context, client *proxmox.Client) (proxmox.Permissions, []privileges.Lack, error) {
 	capability, known := privileges.CapabilityOf(u.Capability)
 	if !known {
-		return nil, nil, fmt.Errorf("%q is no capability: this is a bug in the provider", u.Capability)
+		return nil, nil, fmt.Errorf("%q is not a capability: this is a bug in the provider", u.Capability)
 	}
 	if u.Spare != nil {
 		capability.Needs = slices.DeleteFunc(slices.Clone(capability.Needs), u.Spare)

@@ -14,7 +14,7 @@ func TestUseOfNoCapability(t *testing.T) {
 	if (Use{Capability: "vm.fly", Action: "fly"}).Check(t.Context(), nil, &diags) {
 		t.Error("it is allowed")
 	}
-	if !diags.HasError() || !strings.Contains(diags[0].Detail(), `"vm.fly" is no capability`) {
+	if !diags.HasError() || !strings.Contains(diags[0].Detail(), `"vm.fly" is not a capability`) {
 		t.Errorf("it says %v", diags)
 	}
 }

@@ -13,9 +13,8 @@ import (
 // quorum remembers that the warning about it was given: once a run is enough.
 type quorum struct{ once sync.Once }
 
-const quorumRemedy = "A node without quorum goes on answering from what it knew when it lost the others, so that nothing it says is taken for true, " +
-	"and nothing is changed through it. Bring the cluster's nodes together again (`pvecm status` on a node shows what is missing), " +
-	"or name a node that has quorum as endpoint or in fallback_endpoints."
+const quorumRemedy = "A node without quorum responds with stale data, so the provider neither trusts its responses nor makes changes through it. " +
+	"Restore quorum (`pvecm status` on a node shows what is missing), or set endpoint or fallback_endpoints to a node that has quorum."
 
 // KeepsState reports, where a resource is read, that no node has quorum which could
 // tell how it is: its state is to be left as it was. That is warned of once in a run.
@@ -25,7 +24,7 @@ func (d *ProviderData) KeepsState(ctx context.Context, diags *diag.Diagnostics) 
 		return false
 	}
 	d.quorum.once.Do(func() {
-		diags.AddWarning("Nothing is refreshed: no node that answers has quorum", sentence(err.Error())+" The last known state is kept.\n\n"+quorumRemedy)
+		diags.AddWarning("Refresh skipped: no reachable node has quorum", sentence(err.Error())+" The last known state is kept.\n\n"+quorumRemedy)
 	})
 	return true
 }
@@ -54,5 +53,5 @@ func withoutQuorum(err error) (explanation, bool) {
 	if !apierrors.IsNoQuorum(err) {
 		return explanation{}, false
 	}
-	return explanation{cause: "the node that answers has no quorum", remedy: quorumRemedy}, true
+	return explanation{cause: "the API node has no quorum", remedy: quorumRemedy}, true
 }

@@ -25,9 +25,9 @@ func (d *ProviderData) WarnReuse(ctx context.Context, ownPool bool, diags *diag.
 	}
 	d.reuse.once.Do(func() {
 		if d.Defaults.Pool == "" {
-			diags.AddWarning("Guest ids may be used again",
-				"Without defaults.pool nothing remembers which ids were given out: when the guest with the highest id is destroyed, the next one gets that id, "+
-					"and what comes late for the old guest (a backup, a monitor, an operator's command) meets the new one. "+
+			diags.AddWarning("VMIDs of destroyed guests may be reused",
+				"Without defaults.pool, used VMIDs are not recorded: when the guest with the highest id is destroyed, the next guest gets that id, and "+
+					"anything still aimed at the old guest (a backup, a monitor, an operator's command) hits the new one. "+
 					"Set defaults.pool to a pool, which proxmox_connection can create: ids are then reserved in it.")
 			return
 		}
@@ -43,9 +43,8 @@ func (d *ProviderData) warnNoLedger(ctx context.Context, diags *diag.Diagnostics
 	}
 	for _, lack := range lacks {
 		if lack.Proof == privileges.Missing {
-			diags.AddWarning("Guest ids may be used again",
-				"Ids are reserved in the pool of defaults.pool, for which the API token lacks "+lack.String()+". "+
-					"Without it the next guest may get the id of one that was destroyed. It has to propagate to the pools within.")
+			diags.AddWarning("VMIDs of destroyed guests may be reused",
+				"Ids are reserved in the pool of defaults.pool, for which the API token lacks "+lack.String()+". Without it the next guest may get the id of one that was destroyed. Grant it with propagation to nested pools.")
 			return
 		}
 	}

@@ -58,7 +58,7 @@ func PoolName() validator.String {
 
 // Tag accepts one tag.
 func Tag() validator.String {
-	return matching("a tag: letters, digits, underscores, and further in also hyphens, dots and plus signs", tag.MatchString)
+	return matching("a tag: letters, digits, underscores, and after the first character also hyphens, dots and plus signs", tag.MatchString)
 }
 
 // Slot accepts the slots that PVE has for devices of a kind.
@@ -175,7 +175,7 @@ func (v textValidator) ValidateString(_ context.Context, req validator.StringReq
 	}
 	detail := fmt.Sprintf("%s must be %s; %q is not.", req.Path, v.want, value)
 	if slices.Contains(v.methods, value) {
-		detail = fmt.Sprintf("%q is no address but a way to get one. Write method = %q instead of address = %q.", value, value, value)
+		detail = fmt.Sprintf("%q is a method, not an address. Write method = %q instead of address = %q.", value, value, value)
 	}
 	resp.Diagnostics.AddAttributeError(req.Path, "Invalid value", detail)
 }

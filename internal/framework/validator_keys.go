@@ -18,7 +18,7 @@ import (
 func SSHKeys() validator.String {
 	return keyValidator{
 		want: `public SSH keys, one a line, such as "ssh-ed25519 AAAA… me@example"`, check: checkSSHKeys,
-		ifPrivate: "Give the public key: the file that ends in .pub, or the output of `ssh-keygen -y -f FILE`.",
+		ifPrivate: "Use the public key: the file that ends in .pub, or the output of `ssh-keygen -y -f FILE`.",
 	}
 }
 
@@ -95,7 +95,7 @@ func checkSSHKeys(content string) string {
 		case strings.HasSuffix(line, ".pub"):
 			return "is the name of a file; read it with file()"
 		default:
-			return fmt.Sprintf("has something else on line %d: a key may be cut off, or broken over several lines", number)
+			return fmt.Sprintf("has an invalid key on line %d: it may be truncated, or wrapped over several lines", number)
 		}
 	}
 	return ""
