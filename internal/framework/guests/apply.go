@@ -141,6 +141,14 @@ func (e *WaitError) Error() string { return "waiting for " + e.What + ": " + e.E
 // Unwrap returns what ended the wait.
 func (e *WaitError) Unwrap() error { return e.Err }
 
+// outcome says whether the wait timed out or failed.
+func (e *WaitError) outcome() string {
+	if errors.Is(e.Err, context.DeadlineExceeded) {
+		return "timed out waiting for " + e.What
+	}
+	return "failed to wait for " + e.What
+}
+
 // lastWriteError is the last write of a creation that was not made: the guest
 // is finished, and still says that it is not.
 type lastWriteError struct {
@@ -149,12 +157,12 @@ type lastWriteError struct {
 }
 
 func (e *lastWriteError) Error() string {
-	return fmt.Sprintf("write that the %s is finished: %s", e.kind, e.err)
+	return fmt.Sprintf("mark the %s as provisioned: %s", e.kind, e.err)
 }
 
 func (e *lastWriteError) Unwrap() error { return e.err }
 
-// OnTimeoutFail is the value of on_wait_timeout that makes a wait in vain an
+// OnTimeoutFail is the value of on_wait_timeout that makes a failed wait an
 // error.
 const OnTimeoutFail = "fail"
 
@@ -172,28 +180,28 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 	var waited *WaitError
 	var unwritten *lastWriteError
 	begun := a.First && a.Guest.VMID != 0
-	unfinished := fmt.Sprintf("%s %d is not finished: ", a.Kind.title(), a.Guest.VMID)
+	unfinished := fmt.Sprintf("%s %d is not fully provisioned: ", a.Kind.title(), a.Guest.VMID)
 	switch {
 	case err == nil:
 		return true
 	case ctx.Err() != nil && begun:
 		a.Diags.AddWarning(unfinished+"the run was interrupted",
-			"It is in the state as it was planned, with provisioned = false. What Proxmox VE had begun goes on. The next apply finishes it.")
+			"It is saved in the state as planned, with provisioned = false. Tasks that Proxmox VE has started keep running. The next apply finishes it.")
 	case errors.As(err, &unwritten):
-		a.Diags.AddWarning(unfinished+"its marker still says so",
+		a.Diags.AddWarning(unfinished+"its marker could not be updated",
 			"It is in the state with provisioned = false; the next apply writes the marker.\n\n"+unwritten.err.Error())
 	case errors.As(err, &waited) && a.Plan.Text("on_wait_timeout") != OnTimeoutFail && !a.First:
-		a.Diags.AddWarning(fmt.Sprintf("%s %d was started, and waiting for %s ended in vain", a.Kind.title(), a.Guest.VMID, waited.What),
-			"All that was planned is done. What the guest tells of itself, such as its addresses, shows in the next plan.\n\n"+waited.Err.Error())
+		a.Diags.AddWarning(fmt.Sprintf("%s %d was started, but the provider %s", a.Kind.title(), a.Guest.VMID, waited.outcome()),
+			"All planned changes were applied. What the guest reports, such as its addresses, shows in the next plan.\n\n"+waited.Err.Error())
 		return true
 	case errors.As(err, &waited) && a.Plan.Text("on_wait_timeout") != OnTimeoutFail:
-		a.Diags.AddWarning(unfinished+"waiting for "+waited.What+" ended in vain",
-			fmt.Sprintf("It runs and is in the state with provisioned = false; the next apply goes on waiting. "+
+		a.Diags.AddWarning(unfinished+waited.outcome(),
+			fmt.Sprintf("It is running and is in the state with provisioned = false; the next apply continues to wait. "+
 				"With on_wait_timeout = %q this would be an error, and the %s would be replaced.\n\n%s", OnTimeoutFail, a.Kind, waited.Err))
 	case begun && waited == nil && errors.Is(err, context.DeadlineExceeded):
-		a.Diags.AddWarning(fmt.Sprintf("%sits time ran out after %s", unfinished, a.timeout),
-			"It is in the state with provisioned = false. What Proxmox VE had begun goes on, and the next apply finishes it. "+
-				"Set timeouts to give it more time at once.\n\n"+err.Error())
+		a.Diags.AddWarning(fmt.Sprintf("%stimed out after %s", unfinished, a.timeout),
+			"It is in the state with provisioned = false. Tasks that Proxmox VE has started keep running, and the next apply finishes it. "+
+				"Raise timeouts.create to allow more time in one apply.\n\n"+err.Error())
 	default:
 		framework.AddError(a.Diags, a.action, err, a.wayOut()...)
 	}
@@ -205,8 +213,8 @@ func (a *Apply) wayOut() []string {
 	if !a.made || a.State.Exists() {
 		return nil
 	}
-	return []string{fmt.Sprintf("%[1]s %[2]d is there and is kept. Terraform has it tainted, so that the next apply would make another one in its place. "+
-		"To repair this one instead, mend the cause, run `terraform untaint` with the resource's address, and apply again.", a.Kind.title(), a.Guest.VMID)}
+	return []string{fmt.Sprintf("%[1]s %[2]d was created and is kept. Terraform has marked it as tainted, so the next apply would destroy and recreate it. "+
+		"To keep it instead, fix the cause, run `terraform untaint` with the resource's address, and apply again.", a.Kind.title(), a.Guest.VMID)}
 }
 
 // Take takes over a guest that was made, or began to be; err is passed on.
@@ -222,15 +230,15 @@ func (a *Apply) Take(created lifecycle.Created, err error) error {
 	case err == nil:
 		a.task, a.made = codec.UPID{}, true
 	}
-	summary := fmt.Sprintf("%s %d was made with warnings", a.Kind.title(), a.Guest.VMID)
+	summary := fmt.Sprintf("%s %d was created with warnings", a.Kind.title(), a.Guest.VMID)
 	if err != nil {
-		summary = fmt.Sprintf("Making the %s gave warnings", a.Kind)
+		summary = fmt.Sprintf("Proxmox VE reported warnings while creating the %s", a.Kind)
 	}
 	warn(a.Diags, summary, created.Warnings)
 	if len(created.Namesakes) > 0 {
 		a.Diags.AddWarning(fmt.Sprintf("Another %s has the name of %s %d", a.Kind, a.Kind, a.Guest.VMID),
-			fmt.Sprintf("This provider made it as well: %s.\n\nThat is as it should be if the new one replaces it, or if another configuration or workspace has it in its state. "+
-				"If no state has it, an earlier run was killed before it could save it: import it, or destroy it in Proxmox VE.", strings.Join(created.Namesakes, "; ")))
+			fmt.Sprintf("This provider created that one too: %s.\n\nThis is expected if the new guest replaces it, or if another configuration or workspace manages it. "+
+				"If it is in no state, an earlier run was killed before saving it: import it, or destroy it in Proxmox VE.", strings.Join(created.Namesakes, "; ")))
 	}
 	return err
 }

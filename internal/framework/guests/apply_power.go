@@ -109,7 +109,7 @@ func (a *Apply) BringUp(ctx context.Context) (restarted bool, err error) {
 func (a *Apply) Power(ctx context.Context, want lifecycle.PowerState) error {
 	before, err := lifecycle.Power(ctx, a.Client, a.Guest, nil, want, a.PowerOptions(ctx))
 	if err != nil {
-		return fmt.Errorf("make it %s: %w", want, err)
+		return fmt.Errorf("set its power state to %s: %w", want, err)
 	}
 	a.Latest, a.reached = before, string(want)
 	a.Started = want == lifecycle.PowerRunning && a.State.Text("status") != PowerPaused

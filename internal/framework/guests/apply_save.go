@@ -49,7 +49,7 @@ func (a *Apply) Save(ctx context.Context, state settings.Document) {
 		a.saveApplied(state)
 	}
 	state.SetNull()
-	framework.AddWarning(a.Diags, "read all of "+a.Kind.Describe(state), a.unread)
+	framework.AddWarning(a.Diags, "read all settings of "+a.Kind.Describe(state), a.unread)
 	state.Save(ctx, &a.result.Raw, a.Diags)
 	a.SavePrivate(ctx)
 	standing := proxmox.Ours

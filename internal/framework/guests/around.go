@@ -23,62 +23,63 @@ var around = &settings.Group{Groups: []*settings.Group{haGroup, replicationGroup
 
 var haGroup = &settings.Group{
 	Name: "ha", Device: "ha",
-	Doc: "Has the cluster's HA manager keep the guest running, on another node where its own fails. `{}` is enough. No longer configured, it is taken out of HA and goes on as it is. " +
-		"Its volumes have to be on storages that the other nodes reach, or in `replication`. PVE lets only those change HA who have Sys.Console on `/`.",
+	Doc: "Puts the guest under high availability (HA): when its node fails, the HA manager restarts it on another. `{}` is enough. " +
+		"Removing this takes the guest out of HA without starting or stopping it. Its volumes must be on shared storage, or covered by `replication`. " +
+		"Changing HA requires `Sys.Console` on `/`.",
 	Settings: []settings.Setting{
 		{
 			Name: "state", Key: "state", Place: settings.Whole{}, Form: settings.Choice(proxmox.HAStarted, proxmox.HAStopped, proxmox.HADisabled, proxmox.HAIgnored),
 			Absent: types.StringValue(proxmox.HAStarted), Kept: true,
-			Doc: "What HA sees to: `started`; `stopped`; `disabled`, stopped and left where it is when its node fails; `ignored`, nothing. " +
-				"Left out, it is what the guest is when HA takes it over, and follows `power` and whoever starts or stops the guest. " +
-				"Configured, each apply brings it back, which also starts a guest that was fenced.",
+			Doc: "The requested HA state: `started`; `stopped`; `disabled` (stopped, and not relocated when its node fails); " +
+				"or `ignored` (HA leaves the guest alone). If omitted, HA keeps the guest's current power state, and follows `power` and manual starts and stops. " +
+				"If set, every apply restores it, which also starts a fenced guest.",
 		},
 		{
 			Name: "max_restart", Key: "max_restart", Place: settings.Whole{}, Form: settings.Integer{}, Absent: types.Int64Value(1),
-			Doc: "How often HA tries to start it on a node after a start has failed. PVE's default is 1.",
+			Doc: "How many times HA retries a failed start on the same node.",
 		},
 		{
 			Name: "max_relocate", Key: "max_relocate", Place: settings.Whole{}, Form: settings.Integer{}, Absent: types.Int64Value(1),
-			Doc: "On how many other nodes HA tries to start it then. PVE's default is 1.",
+			Doc: "On how many other nodes HA tries to start the guest after that.",
 		},
 		{
 			Name: "failback", Key: "failback", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Since: "9.0",
-			Doc: "Whether it moves to the node that its HA rule prefers once that is there again, from PVE 9 on. PVE's default is `true`.",
+			Doc: "Whether the guest moves back to the node that its HA rule prefers when that node returns. Requires PVE 9.",
 		},
 		{
 			Name: "comment", Key: "comment", Place: settings.Whole{},
 			Form: settings.Text{Stored: settings.Comment | settings.Latin1, Validators: []validator.String{stringvalidator.LengthAtMost(4096)}},
-			Doc:  "A comment.",
+			Doc:  "A comment on the replication job.",
 		},
 		{
 			Name: "group", Key: "group", Place: settings.Whole{}, Form: settings.Text{Stored: settings.OneLine},
-			Doc: "The HA group whose nodes it runs on, in PVE 8. PVE 9 has made rules of groups, and refuses it.",
+			Doc: "The HA group that selects the guest's nodes. PVE 8 only: PVE 9 replaces groups with HA rules, and rejects this.",
 		},
 	},
 }
 
 var replicationGroup = &settings.Group{
 	Name: "replication", Slots: &settings.Slots{Keys: framework.NodeName()},
-	Doc: "The nodes that its volumes are copied to, by name, such as `{ pve2 = {} }`: only volumes on ZFS are. No longer configured, the copies are removed. " +
-		"When the guest moves to one of them, PVE turns the job around, so that it copies back to where the guest was: that makes no difference here.",
+	Doc: "Storage replication jobs, by target node, such as `{ pve2 = {} }`. Only ZFS volumes are replicated. Removing a target deletes its replicas. " +
+		"When the guest migrates to a target, PVE reverses the job to replicate to the previous node, which causes no diff.",
 	Settings: []settings.Setting{
 		{
 			Name: "schedule", Key: "schedule", Place: settings.Whole{}, Absent: types.StringValue("*/15"),
 			Form: settings.Text{Stored: settings.OneLine, Formats: []settings.Format{settings.CalendarEvent}, Validators: []validator.String{stringvalidator.LengthBetween(1, 128)}},
-			Doc:  "When what has changed is copied, a calendar event of PVE's such as `*/5` or `mon..fri 22:00`. PVE's default is `*/15`, every quarter of an hour.",
+			Doc:  "The replication schedule, as a PVE calendar event such as `*/5` (every five minutes) or `mon..fri 22:00`.",
 		},
 		{
 			Name: "rate_mbps", Key: "rate", Place: settings.Whole{}, Form: settings.Number{Least: 1},
-			Doc: "How much is copied in a second at most, in MB. PVE's default is no limit.",
+			Doc: "The bandwidth limit in MB/s. Unlimited by default.",
 		},
 		{
 			Name: "comment", Key: "comment", Place: settings.Whole{},
 			Form: settings.Text{Stored: settings.Comment, Validators: []validator.String{stringvalidator.LengthAtMost(4096)}},
-			Doc:  "A comment.",
+			Doc:  "A comment on the replication job.",
 		},
 		{
 			Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true),
-			Doc: "Whether it is copied at all. PVE's default is `true`.",
+			Doc: "Whether the replication job runs.",
 		},
 	},
 }

@@ -62,7 +62,7 @@ func (a *Apply) setHA(ctx context.Context) error {
 		// The state may be of a plan during a backup, and HA must not act on a guest that one has stopped.
 		own, err := lifecycle.SteadyPower(ctx, a.Client, a.Guest, progress(ctx))
 		if err != nil {
-			return fmt.Errorf("have HA manage it: %w", err)
+			return fmt.Errorf("configure HA: %w", err)
 		}
 		a.reach(own)
 	}
@@ -78,7 +78,7 @@ func (a *Apply) setHA(ctx context.Context) error {
 		return update, err
 	}, a.PowerOptions(ctx))
 	if err != nil {
-		return fmt.Errorf("have HA manage it: %w", err)
+		return fmt.Errorf("configure HA: %w", err)
 	}
 	a.reach(power)
 	return nil

@@ -49,8 +49,8 @@ func (d *Draft) checkHAPower() {
 	if power == "" || want == "" || (power == PowerStopped) == (want == PowerStopped) {
 		return
 	}
-	d.Diags.AddAttributeError(settings.At(haGroup.Name).AtName("state"), "HA would have the guest "+want,
-		fmt.Sprintf("power is %q. Leave ha.state out: then HA sees to what power says.", power))
+	d.Diags.AddAttributeError(settings.At(haGroup.Name).AtName("state"), "ha.state conflicts with power: HA would keep the guest "+want,
+		fmt.Sprintf("power is %q. Remove ha.state, so that HA follows power.", power))
 }
 
 // haVerbs are what HA does for a power.
@@ -67,7 +67,7 @@ func (d *Draft) tellHA() {
 	}
 	if verb := haVerbs[want]; verb != "" {
 		d.Diags.AddAttributeWarning(at, fmt.Sprintf("The HA manager %s %s %d", verb, d.Kind, d.State.Integer("vmid")),
-			fmt.Sprintf("It is %s. HA acts in rounds of ten seconds, which the apply waits for.", d.State.Text("status")))
+			fmt.Sprintf("It is %s. The HA manager acts every ten seconds, and the apply waits for it.", d.State.Text("status")))
 	}
 }
 
@@ -75,7 +75,7 @@ func (d *Draft) tellHA() {
 func (d *Draft) usesAround() []framework.Use {
 	var uses []framework.Use
 	if d.changesAround(haGroup) {
-		uses = append(uses, framework.Use{Capability: "guest.ha", Action: "have HA manage the " + d.Kind.String()})
+		uses = append(uses, framework.Use{Capability: "guest.ha", Action: "configure HA for the " + d.Kind.String()})
 	}
 	if d.changesAround(replicationGroup) {
 		uses = append(uses, framework.Use{Capability: "guest.replication", Action: "replicate the " + d.Kind.String()})
@@ -111,10 +111,10 @@ func (c *Checker) checkHA(ctx context.Context) {
 	switch hasRules := version.Major >= rules; {
 	case hasRules && group != "":
 		d.Diags.AddAttributeError(here.AtName("group"), fmt.Sprintf("PVE %s has no HA groups", version.Release),
-			"It has made rules of them, which bind the guest to the same nodes (proxmox_ha_rule). Leave group out.")
+			"HA rules replace them: use proxmox_ha_rule to bind the guest to the same nodes, and remove group.")
 	case !hasRules && settings.IsKnown(config["failback"]):
-		d.Diags.AddAttributeError(here.AtName("failback"), fmt.Sprintf("PVE %s does not know %s", version.Release, here.AtName("failback")),
-			"It came with PVE 9. Leave it out here: the group says it, as nofailback.")
+		d.Diags.AddAttributeError(here.AtName("failback"), fmt.Sprintf("PVE %s does not support %s", version.Release, here.AtName("failback")),
+			"It requires PVE 9. Remove it here, and set nofailback on the HA group instead.")
 	case group != "":
 		c.checkGroup(ctx, group)
 	}
@@ -123,7 +123,7 @@ func (c *Checker) checkHA(ctx context.Context) {
 	}
 	if listed, ok, err := c.Client.View.Guest(ctx, d.State.Integer("vmid")); err == nil && ok && listed.HAState != "" {
 		d.Diags.AddAttributeWarning(here, fmt.Sprintf("HA manages %s %d already", d.Kind, d.State.Integer("vmid")),
-			"Somebody else has set it up. From this apply on it is as configured here; what is not configured stays as it is.")
+			"Its HA resource was created outside this configuration. This apply takes it over: configured settings are written, and the others stay as they are.")
 	}
 }
 
@@ -145,7 +145,7 @@ func (c *Checker) checkGroup(ctx context.Context, name string) {
 	}
 	if nodes := groups[i].Preferred(); c.Node != "" && !slices.Contains(nodes, c.Node) {
 		d.Diags.AddAttributeWarning(here, fmt.Sprintf("The HA manager moves the %s to %s", d.Kind, strings.Join(nodes, " or ")),
-			fmt.Sprintf("The group %s prefers that to %s. Name the nodes in allowed_nodes, or the next plan moves it back.", name, c.Node))
+			fmt.Sprintf("The group %s prefers that to %s. List these nodes in allowed_nodes, or the next apply migrates the guest back.", name, c.Node))
 	}
 }
 
@@ -168,9 +168,9 @@ func (c *Checker) checkReplication(ctx context.Context) {
 		}
 		if job, exists := there[target]; exists && d.State.Exists() {
 			d.Diags.AddAttributeWarning(at, fmt.Sprintf("%s %d is replicated to %s already", d.Kind.title(), d.State.Integer("vmid"), target),
-				fmt.Sprintf("Somebody else made the job %s. From this apply on it is as configured here; what is not configured stays as it is.", job.ID))
+				fmt.Sprintf("The job %s was created outside this configuration. This apply takes it over: configured settings are written, and the others stay as they are.", job.ID))
 		} else if target == c.Node {
-			d.Diags.AddAttributeError(at, fmt.Sprintf("The %s is on %s itself", d.Kind, target), "Replicate it to other nodes than its own.")
+			d.Diags.AddAttributeError(at, fmt.Sprintf("Cannot replicate the %s to its own node, %s", d.Kind, target), "Choose another node as the replication target.")
 		}
 	}
 }

@@ -107,8 +107,8 @@ func (c *Checker) checkPool(ctx context.Context) {
 	case err != nil:
 		framework.AddAttributeError(d.Diags, here, fmt.Sprintf("look for the pool %q", pool), err)
 	case !exists:
-		d.Diags.AddAttributeError(here, fmt.Sprintf("There is no pool %q", pool), "Make it first, or name another. "+
-			"If the same run is to make it, refer to its resource: pool = proxmox_pool.web.name, for example.")
+		d.Diags.AddAttributeError(here, fmt.Sprintf("There is no pool %q", pool), "Create it first, or name another. "+
+			"If the same apply creates it, refer to its resource, such as pool = proxmox_pool.web.name.")
 	}
 }
 
@@ -134,8 +134,8 @@ func (c *Checker) CheckMembership(ctx context.Context) {
 	}
 	held, err := c.Client.View.Permissions(ctx)
 	if err == nil && !held.Holds("/pool/"+pool, "VM.Audit") && !held.Below("/vms", "VM.Audit") {
-		d.Diags.AddAttributeError(here, fmt.Sprintf("The token would lose sight of the %s", d.Kind),
-			fmt.Sprintf("It lacks VM.Audit on /pool/%s, and so could not manage the %s there.", pool, d.Kind))
+		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot move the %s to that pool: the token would lose access to it", d.Kind),
+			fmt.Sprintf("The token lacks VM.Audit on /pool/%s, so it could not manage the %s there. Grant it, or choose another pool.", pool, d.Kind))
 	}
 }
 
@@ -144,7 +144,7 @@ func (c *Checker) checkVMID(ctx context.Context) {
 	d := c.draft
 	vmid := d.Config.Values["vmid"]
 	if settings.IsNull(vmid) {
-		framework.AddError(d.Diags, fmt.Sprintf("find an id for the %s", d.Kind), c.Client.IDs.Room(ctx))
+		framework.AddError(d.Diags, fmt.Sprintf("allocate a VMID for the %s", d.Kind), c.Client.IDs.Room(ctx))
 		return
 	}
 	if vmid.IsUnknown() {
@@ -152,13 +152,13 @@ func (c *Checker) checkVMID(ctx context.Context) {
 	}
 	id := d.Config.Integer("vmid")
 	if !c.Bounds.Contains(id) {
-		d.Diags.AddAttributeError(settings.At("vmid"), fmt.Sprintf("vmid %d is outside the range", id),
-			fmt.Sprintf("Guests are only made inside the provider's vmid_range, %s. Choose an id within it, or leave vmid out: then the next one is taken.", c.Bounds))
+		d.Diags.AddAttributeError(settings.At("vmid"), fmt.Sprintf("vmid %d is outside the provider's vmid_range", id),
+			fmt.Sprintf("Guests are only created inside vmid_range, %s. Choose a VMID within it, or omit vmid to get the next free one.", c.Bounds))
 		return
 	}
 	free, err := c.Client.Cluster.VMIDFree(ctx, id)
 	if err != nil {
-		framework.AddAttributeError(d.Diags, settings.At("vmid"), fmt.Sprintf("find out whether vmid %d is free", id), err)
+		framework.AddAttributeError(d.Diags, settings.At("vmid"), fmt.Sprintf("check whether vmid %d is free", id), err)
 		return
 	}
 	if !free {
@@ -167,8 +167,8 @@ func (c *Checker) checkVMID(ctx context.Context) {
 	}
 	if skipped, left, err := c.Client.IDs.Skipped(ctx, id); err == nil && skipped > left {
 		d.Diags.AddAttributeWarning(settings.At("vmid"), fmt.Sprintf("vmid %d leaves few ids for other guests", id),
-			fmt.Sprintf("Where vmid is left out, the id above the highest one in use is taken, so that none is used twice. "+
-				"With this guest %d free ids below it are passed over, and %d are left above it. Choose a lower one, or name the vmid of every guest.", skipped, left))
+			fmt.Sprintf("A guest without vmid gets the VMID above the highest in use, so that none is reused. "+
+				"This guest skips %d free ids below it, and %d are left above it. Choose a lower one, or set vmid for every guest.", skipped, left))
 	}
 }
 
@@ -176,7 +176,7 @@ func (c *Checker) checkVMID(ctx context.Context) {
 // may be the very guest that this one replaces, which is gone by the time that
 // the id is needed: if it is not, PVE refuses the id then.
 func (c *Checker) refuseTaken(ctx context.Context, vmid int) {
-	who := "The token may not see which guest it is."
+	who := "The token lacks the privilege to see which guest it is."
 	guest, listed, err := c.Client.View.Guest(ctx, vmid)
 	if err == nil && listed {
 		who = fmt.Sprintf("It is %s %q on %s.", guest.Type, guest.Name, guest.Node)
@@ -186,7 +186,7 @@ func (c *Checker) refuseTaken(ctx context.Context, vmid int) {
 		}
 	}
 	c.draft.Diags.AddAttributeError(settings.At("vmid"), fmt.Sprintf("vmid %d is taken", vmid),
-		"Another guest has it, and it is not adopted. "+who+" Choose another vmid.")
+		"It belongs to another guest, which is not adopted. "+who+" Choose another vmid.")
 }
 
 // warnTaken tells of a guest with the id whose name says that it is hardly the one that
@@ -197,8 +197,8 @@ func (c *Checker) warnTaken(guest proxmox.Resource, who string) {
 	if !settings.IsKnown(name) || settings.TextOf(name) == guest.Name {
 		return
 	}
-	d.Diags.AddAttributeWarning(settings.At("vmid"), fmt.Sprintf("vmid %d is taken as yet", guest.VMID),
-		who+" Terraform made it. Unless this apply destroys it before, the new guest is not made: choose another vmid.")
+	d.Diags.AddAttributeWarning(settings.At("vmid"), fmt.Sprintf("vmid %d is still in use", guest.VMID),
+		who+" Terraform created it. Unless this apply destroys it first, creating the new guest fails: choose another vmid.")
 }
 
 func (c *Checker) isMarked(ctx context.Context, guest proxmox.Resource) bool {
@@ -220,8 +220,8 @@ func (c *Checker) checkRoot() {
 			return
 		}
 		c.draft.Diags.AddAttributeError(at, fmt.Sprintf("Only root@pam can %s %s", verb, at),
-			"PVE takes this from root@pam alone, signed in with its password: it refuses it even to a token of root. "+
-				"Sign in so, or set it on the node, where it stays as it is while it is not configured here.")
+			"PVE accepts this only from root@pam logged in with its password, not even from a token of root. "+
+				"Log in that way, or set it on the node and omit it here, which leaves it unchanged.")
 	}
 	c.draft.eachWritten(func(s *settings.Setting, at path.Path, planned, _ attr.Value) { refuse("set", s, at, planned) })
 	c.draft.eachRemoval(func(s *settings.Setting, at path.Path, _, held attr.Value) {
@@ -255,6 +255,6 @@ func (c *Checker) checkSince(ctx context.Context) {
 		if latest.Minor = math.MaxInt; s.KnownIn(latest) {
 			report = d.Diags.AddAttributeWarning
 		}
-		report(at, fmt.Sprintf("PVE %s does not know %s", version.Release, at), fmt.Sprintf("It came with PVE %s. Leave it out here.", s.Since))
+		report(at, fmt.Sprintf("PVE %s does not support %s", version.Release, at), fmt.Sprintf("It requires PVE %s. Remove it, or upgrade the cluster.", s.Since))
 	})
 }

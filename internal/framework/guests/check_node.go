@@ -36,7 +36,7 @@ func (c *Checker) CheckNodeOfNew(ctx context.Context) bool {
 	d := c.draft
 	switch {
 	case c.Node == "" && settings.IsNull(d.Config.Values["node"]):
-		d.Diags.AddAttributeError(settings.At("node"), "No node is configured", fmt.Sprintf("A %s is made on a node: set node, or the provider's defaults.node.", d.Kind))
+		d.Diags.AddAttributeError(settings.At("node"), "No node is configured", fmt.Sprintf("A %s needs a node to be created on: set node, or the provider's defaults.node.", d.Kind))
 	case c.Node != "" && !framework.CheckNode(ctx, c.Client, c.Node, settings.At("node"), d.Diags):
 		c.Node = "" // Nothing else can be asked of it.
 	}
@@ -61,14 +61,14 @@ func (c *Checker) CheckMove(ctx context.Context, how, refusal string, err error)
 	}
 	switch {
 	case apierrors.IsLocked(err):
-		d.Diags.AddAttributeWarning(here, fmt.Sprintf("%s %d is locked, so that its move to %s is checked when it is applied", d.Kind.title(), d.State.Integer("vmid"), target),
-			"Something is at work on it, perhaps a migration that has it there already: "+err.Error())
+		d.Diags.AddAttributeWarning(here, fmt.Sprintf("%s %d is locked, so its migration to %s is only checked during the apply", d.Kind.title(), d.State.Integer("vmid"), target),
+			"A task is running on it, perhaps a migration to that node: "+err.Error())
 		return true
 	case err != nil:
-		framework.AddAttributeError(d.Diags, here, fmt.Sprintf("find out whether the %s can move from %s to %s", d.Kind, from, target), err)
+		framework.AddAttributeError(d.Diags, here, fmt.Sprintf("check whether the %s can migrate from %s to %s", d.Kind, from, target), err)
 	case refusal != "":
-		d.Diags.AddAttributeError(here, fmt.Sprintf("The %s cannot move from %s to %s", d.Kind, from, target),
-			fmt.Sprintf("It does not move by itself, and is not replaced for it: %s. Configure node = %q, or add %s to allowed_nodes.", refusal, from, from))
+		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot migrate the %s from %s to %s", d.Kind, from, target),
+			fmt.Sprintf("It is neither migrated nor replaced: %s. Configure node = %q, or add %s to allowed_nodes.", refusal, from, from))
 	default:
 		d.Diags.AddAttributeWarning(here, fmt.Sprintf("%s %d is migrated from %s to %s", d.Kind.title(), d.State.Integer("vmid"), from, target), how)
 		return true
@@ -95,7 +95,7 @@ func (c *Checker) boundByHA(ctx context.Context, target string) string {
 // ExplainNode turns the failure to ask a node into what is wrong with it.
 func (c *Checker) ExplainNode(ctx context.Context, err error) {
 	if framework.CheckNode(ctx, c.Client, c.Node, settings.At("node"), c.draft.Diags) {
-		framework.AddAttributeError(c.draft.Diags, settings.At("node"), "ask node "+c.Node, err)
+		framework.AddAttributeError(c.draft.Diags, settings.At("node"), "query node "+c.Node, err)
 	}
 }
 
@@ -152,7 +152,7 @@ func (c *Checker) newBridges() map[string]path.Path {
 		case d.Defaults.Bridge != "":
 			wanted[d.Defaults.Bridge] = here
 		default:
-			d.Diags.AddAttributeError(here, slot+" would be a new device and needs a bridge", "Give bridge, or the provider's defaults.bridge.")
+			d.Diags.AddAttributeError(here, "Cannot add the network device "+slot+": it needs a bridge", "Set bridge, or the provider's defaults.bridge.")
 		}
 	}
 	return wanted
@@ -197,7 +197,7 @@ func (c *Checker) checkBridges(ctx context.Context, wanted map[string]path.Path)
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
 		if !slices.Contains(all, name) && !c.Client.View.Expects("bridge", name, c.Node) && c.sees(ctx, name) {
 			d.Diags.AddAttributeError(wanted[name], fmt.Sprintf("There is no bridge %q on node %s", name, c.Node),
-				"The token may use these there: "+strings.Join(all, ", ")+".")
+				"The token can use these bridges on that node: "+strings.Join(all, ", ")+".")
 		}
 	}
 }

@@ -57,7 +57,7 @@ func addUse(uses []framework.Use, use settings.Use, device map[string]attr.Value
 // CanMake refuses a plan whose guest the token cannot make.
 func (c *Checker) CanMake(ctx context.Context) bool {
 	kind := c.draft.Kind
-	return c.can(ctx, framework.Use{Capability: kind.capability("create"), Action: "make the " + kind.String()})
+	return c.can(ctx, framework.Use{Capability: kind.capability("create"), Action: "create the " + kind.String()})
 }
 
 // can refuses a plan for which the token certainly lacks what a use needs. A

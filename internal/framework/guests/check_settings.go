@@ -97,14 +97,14 @@ func (d *Draft) CheckSwapped(name string, fresh []string, again string) {
 				continue
 			}
 			d.Diags.AddAttributeError(settings.At(name).AtMapKey(other), fmt.Sprintf("%s would be a new volume, and %s destroyed", other, slot),
-				"They are configured alike, but a volume does not follow its settings to another slot. To keep its data, apply on_removal = \"detach\" in the old slot first. "+
-					"If they may go, remove the old one in an apply of its own.")
+				`They have the same settings, but changing the slot does not move a volume. To keep the data, apply on_removal = "detach" in the old slot first. `+
+					"To discard it, remove the old slot in a separate apply.")
 			return
 		}
 	}
 	slices.Sort(fresh)
-	d.Diags.AddAttributeWarning(settings.At(name).AtMapKey(fresh[0]), strings.Join(fresh, ", ")+" will be new",
-		fmt.Sprintf("A volume does not follow its settings to another slot: %s. To have a detached one in a new slot, first apply without that slot, and then name the volume there: %s.",
+	d.Diags.AddAttributeWarning(settings.At(name).AtMapKey(fresh[0]), strings.Join(fresh, ", ")+" will be new and empty",
+		fmt.Sprintf("Changing the slot does not move a volume: %s. To reuse a detached volume, first apply without the new slot, then name the volume in it: %s.",
 			strings.Join(goes, ", "), again))
 }
 
@@ -128,7 +128,7 @@ func (d *Draft) CheckDescription(source string) {
 	}
 	longest := codec.Marker{UID: codec.NewUID(), VMID: framework.MaxVMID, Creating: true, Source: source, Rests: true}
 	if _, err := codec.JoinDescription(settings.TextOf(description), longest); err != nil {
-		d.Diags.AddAttributeError(settings.At("description"), "The description cannot be used", err.Error())
+		d.Diags.AddAttributeError(settings.At("description"), "Invalid description", err.Error())
 	}
 }
 
@@ -138,10 +138,10 @@ func (d *Draft) CheckAddress(at path.Path, config attr.Value) {
 	address, gateway, method := attributes["address"], attributes["gateway"], settings.TextOf(attributes["method"])
 	switch {
 	case method != "" && method != settings.MethodStatic && !settings.IsNull(address):
-		d.Diags.AddAttributeError(at.AtName("method"), "An address is static", "method is "+method+", which leaves no room for a configured address.")
+		d.Diags.AddAttributeError(at.AtName("method"), "A configured address requires the static method", "method is "+method+", which does not allow address. Remove one of them.")
 	case method == settings.MethodStatic && settings.IsNull(address):
-		d.Diags.AddAttributeError(at.AtName("address"), "No address is configured", "method is "+settings.MethodStatic+": give the address with its prefix length.")
+		d.Diags.AddAttributeError(at.AtName("address"), "The static method requires an address", "method is "+settings.MethodStatic+": set address, with its prefix length.")
 	case !settings.IsNull(gateway) && settings.IsNull(address):
-		d.Diags.AddAttributeError(at.AtName("gateway"), "A gateway needs an address", "PVE takes a gateway only beside a static address.")
+		d.Diags.AddAttributeError(at.AtName("gateway"), "A gateway needs an address", "PVE accepts a gateway only with a static address. Set address, or remove gateway.")
 	}
 }

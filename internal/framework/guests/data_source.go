@@ -54,24 +54,25 @@ func (d *DataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 	title := d.kind.title()
 	maps.Copy(attributes, map[string]schema.Attribute{
 		"vmid": schema.Int64Attribute{
-			Optional: true, Computed: true, Validators: []validator.Int64{framework.VMID()}, MarkdownDescription: "The guest's id.",
+			Optional: true, Computed: true, Validators: []validator.Int64{framework.VMID()}, MarkdownDescription: "The guest's VMID.",
 		},
 		"uid": schema.StringAttribute{
 			Optional: true, Computed: true,
-			MarkdownDescription: "The random id in the marker of a guest that this provider made; null for others. To look for it takes the provider's `vmid_range`, and a call for each guest in it.",
+			MarkdownDescription: "The random id in the marker of a guest that this provider created; null for other guests. " +
+				"A lookup by `uid` requires the provider's `vmid_range`, and costs one API call per guest in it.",
 		},
 		d.kind.NameAttribute: schema.StringAttribute{
-			Optional: true, Computed: true, MarkdownDescription: "The guest's name. Where several have it, give `vmid` or `uid`.",
+			Optional: true, Computed: true, MarkdownDescription: "The guest's name. If several guests have it, set `vmid` or `uid`.",
 		},
-		"node":            computed.String("The node that it is on."),
-		"pool":            computed.String("The pool that it is in; null for none."),
+		"node":            computed.String("The node that the guest is on."),
+		"pool":            computed.String("The guest's pool; null if it is in none."),
 		"status":          computed.String("`running` or `stopped`. During a backup it is the state that the guest has afterwards."),
-		"addresses_stale": computed.Bool("Whether the guest did not tell its addresses, so that `addresses` has the configured ones at best."),
-		"devices":         computed.StringMap("All its volumes, drives and network devices by slot, as PVE writes them."),
+		"addresses_stale": computed.Bool("Whether the guest did not report its addresses, so that `addresses` contains only the configured ones, if any."),
+		"devices":         computed.StringMap("All volumes, drives and network devices by slot, in PVE's configuration syntax."),
 	})
 	resp.Schema = schema.Schema{
-		MarkdownDescription: fmt.Sprintf("Everything about one %[1]s, whoever made it, by `vmid`, `uid` or `%[2]s`: all settings of `proxmox_%[3]s`, configured or not. "+
-			"A resource's state holds what its configuration says; what a guest has of its template or by hand is here.", title, d.kind.NameAttribute, strings.ToLower(d.kind.String())),
+		MarkdownDescription: fmt.Sprintf("Reads one %[1]s, managed or not, by `vmid`, `uid` or `%[2]s`.\n\nIt returns all settings of `proxmox_%[3]s`. "+
+			"The resource's state contains only what is configured; use this data source for values that were inherited from a template or set by hand.", title, d.kind.NameAttribute, strings.ToLower(d.kind.String())),
 		Attributes: attributes,
 	}
 }
@@ -112,7 +113,7 @@ func (d *DataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 	r := &settings.Reader{Values: Wanted(config), Purpose: settings.Importing}
 	state.Put(r.Object(d.table, "", nil))
 	guest := proxmox.Guest{Kind: d.kind.Kind, VMID: listed.VMID, Node: listed.Node}
-	framework.AddWarning(&resp.Diagnostics, fmt.Sprintf("read all of %s %d", d.kind, listed.VMID), errors.Join(r.Err(), readAround(ctx, client, state, guest, true)))
+	framework.AddWarning(&resp.Diagnostics, fmt.Sprintf("read all settings of %s %d", d.kind, listed.VMID), errors.Join(r.Err(), readAround(ctx, client, state, guest, true)))
 	d.kind.report(state, config, false)
 	d.kind.reportAddresses(state, config, d.kind.Addresses(ctx, client, config, state, status.IsUp()), nil, false)
 	state.Values["vmid"], state.Values["node"] = types.Int64Value(int64(listed.VMID)), types.StringValue(listed.Node)
@@ -162,9 +163,9 @@ func (d *DataSource) find(ctx context.Context, client *proxmox.Client, asked set
 		for _, each := range found {
 			ids = append(ids, fmt.Sprintf("%d on %s", each.VMID, each.Node))
 		}
-		return proxmox.Resource{}, fmt.Errorf("%d %ss have the name %q: %s. Give vmid", len(found), d.kind, name, strings.Join(ids, ", "))
+		return proxmox.Resource{}, fmt.Errorf("%d %ss have the name %q: %s. Set vmid", len(found), d.kind, name, strings.Join(ids, ", "))
 	case vmid != 0:
 		return proxmox.Resource{}, fmt.Errorf("the token sees no %s %d in the cluster: there is none, or it lacks VM.Audit on it", d.kind, vmid)
 	}
-	return proxmox.Resource{}, fmt.Errorf("the token sees no %s of the name %q in the cluster: there is none, or it lacks VM.Audit on it", d.kind, name)
+	return proxmox.Resource{}, fmt.Errorf("the token sees no %s named %q in the cluster: there is none, or it lacks VM.Audit on it", d.kind, name)
 }

@@ -68,7 +68,7 @@ func (d *Deletion) Destroy(ctx context.Context) bool {
 		return false
 	}
 	if destroyed.Stranger != nil {
-		diags.AddWarning(k.Describe(state)+" was gone already", destroyed.Stranger.Error())
+		diags.AddWarning(k.Describe(state)+" was already deleted", destroyed.Stranger.Error())
 	}
 	warn(diags, k.Describe(state)+" was destroyed with warnings", destroyed.Warnings)
 	return true
@@ -94,12 +94,12 @@ func (r *Resource) planDestroy(ctx context.Context, req resource.ModifyPlanReque
 	for slot, device := range settings.Entries(state.Values["devices"]) {
 		values[slot] = settings.TextOf(device)
 	}
-	summary := r.Kind.Describe(state) + " would not be destroyed"
+	summary := "Cannot destroy " + r.Kind.Describe(state) + ": "
 	if err := r.Kind.checkVolumes(state, values, known); err != nil {
-		diags.AddError(summary, fmt.Sprintf("The %s cannot go as it is: %s.", r.Kind, err))
+		diags.AddError(summary+"it has disks that are not configured", fmt.Sprintf("The %s is kept because %s.", r.Kind, err))
 	}
 	if r.Kind.isProtected(client, state) {
-		diags.AddError(summary, "It is protected. Set protection = false and apply that first.")
+		diags.AddError(summary+"it is protected", "Set protection = false and apply that first.")
 	}
 	if client != nil {
 		r.NoteDestroyed("guest", strconv.Itoa(state.Integer("vmid")))
@@ -109,7 +109,8 @@ func (r *Resource) planDestroy(ctx context.Context, req resource.ModifyPlanReque
 		return
 	}
 	if reason := managedBy(ctx, client, state); reason != "" {
-		diags.AddError(summary, reason+" That is not configured here. Nothing was stopped or destroyed. Take it out there first, or set on_destroy = { purge = true } and apply that first.")
+		diags.AddError(summary+"it is under HA or replicated", reason+" That is not configured here. Nothing was stopped or destroyed. "+
+			"Remove it in Proxmox VE first, or set on_destroy = { purge = true } and apply that first.")
 	}
 }
 
@@ -197,8 +198,8 @@ func (e *UnknownDisksError) Error() string {
 		detached bool
 		what     string
 	}{
-		{true, "volumes that were detached, by a change of the configuration or by hand, and are still its own"},
-		{false, "disks that neither the template nor the configuration put there"},
+		{true, "volumes that were detached, by a change of the configuration or by hand, and that it still owns"},
+		{false, "disks that come from neither the template nor the configuration"},
 	} {
 		disks := slices.DeleteFunc(slices.Clone(e.Disks), func(disk string) bool {
 			slot, _, _ := strings.Cut(disk, "=")
@@ -208,8 +209,9 @@ func (e *UnknownDisksError) Error() string {
 			reasons = append(reasons, "it has "+group.what+": "+strings.Join(disks, "; "))
 		}
 	}
-	return strings.Join(reasons, "; and ") + fmt.Sprintf(`. Nothing was stopped or destroyed. To let them go with the %[1]s, set on_destroy = { unknown_disks = "destroy" } and apply that first. `+
-		`To keep one, give it to another %[1]s in Proxmox VE (Reassign Owner); to detach it is not enough`, e.Kind)
+	return strings.Join(reasons, "; and ") + fmt.Sprintf(". Nothing was stopped or destroyed. "+
+		`To delete them with the %[1]s, set on_destroy = { unknown_disks = "destroy" } and apply that first. `+
+		"To keep one, reassign it to another %[1]s in Proxmox VE (Reassign Owner); detaching it is not enough", e.Kind)
 }
 
 // Everything is what a configuration names, in force or waiting for that.

@@ -47,7 +47,7 @@ func (r *Resource) warnLosses(ctx context.Context, l loss, diags *diag.Diagnosti
 	}
 	snapshots, unread := l.snapshots(ctx)
 	if len(snapshots) > 0 {
-		diags.AddWarning(who+" has snapshots, which go with it", strings.Join(snapshots, ", ")+condition)
+		diags.AddWarning(who+" has snapshots, which are deleted with it", strings.Join(snapshots, ", ")+condition)
 	}
 	var lost []string
 	for _, find := range []func(context.Context) ([]string, error){l.firewall, l.aclLines, l.haRules, l.backupJobs} {
@@ -58,7 +58,7 @@ func (r *Resource) warnLosses(ctx context.Context, l loss, diags *diag.Diagnosti
 		}
 	}
 	if len(lost) > 0 {
-		diags.AddWarning(who+" has a firewall, ACL lines, HA rules or backup jobs, which go with it", bullets(lost)+l.settingsRemedy()+condition)
+		diags.AddWarning(who+" has a firewall, ACL lines, HA rules or backup jobs, which are deleted with it", bullets(lost)+l.settingsRemedy()+condition)
 	}
 	framework.AddWarning(diags, "list all that is deleted with "+who, unread)
 }

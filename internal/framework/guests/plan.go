@@ -256,8 +256,8 @@ func (d *Draft) Device(slot string) string {
 func (d *Draft) refuseDamaged() {
 	vmid := d.State.Integer("vmid")
 	marker := codec.Marker{UID: d.State.Text("uid"), VMID: vmid}
-	d.Diags.AddError(fmt.Sprintf("%s %d has lost its marker and is not changed", d.Kind.title(), vmid),
-		fmt.Sprintf("It is the %s that was made here by its %s, but the line that says so is gone from its notes. "+
-			"Set restore_marker = true to have it written again, or put this line back into the notes in Proxmox VE, and apply again:\n\n%s",
+	d.Diags.AddError(fmt.Sprintf("Cannot update %s %d: it has lost its marker", d.Kind.title(), vmid),
+		fmt.Sprintf("It is still the %s that this resource created, judging by its %s, but the marker line is missing from its notes. "+
+			"Set restore_marker = true to rewrite it, or put this line back into the notes in Proxmox VE, and apply again:\n\n%s",
 			d.Kind, d.Kind.Birthmark, marker))
 }

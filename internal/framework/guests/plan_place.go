@@ -21,7 +21,7 @@ func (d *Draft) planNode() {
 	d.Plan.Values["allowed_nodes"], d.Plan.Values[placementName] = d.Config.Values["allowed_nodes"], d.Config.Values[placementName]
 	allowed := d.Config.List("allowed_nodes")
 	if settings.IsKnown(config) && len(allowed) > 0 && !slices.Contains(allowed, settings.TextOf(config)) {
-		d.Diags.AddAttributeError(settings.At("node"), "node is not one of allowed_nodes", fmt.Sprintf("Name it there too: the %s is made on it.", d.Kind))
+		d.Diags.AddAttributeError(settings.At("node"), "node is not one of allowed_nodes", fmt.Sprintf("The %s is created on node, so add that to allowed_nodes.", d.Kind))
 	}
 	switch {
 	case d.Creates() && !settings.IsNull(config):
@@ -69,7 +69,7 @@ func (d *Draft) planMigration() {
 		d.Plan.Values["node"] = types.StringValue(targets[i])
 	} else if len(targets) > 0 {
 		d.Diags.AddAttributeWarning(settings.At("node"), "A guest is not migrated, because its node is offline",
-			fmt.Sprintf("%s stays on %s until %s is online again. To let it stay there for good, add %[2]s to allowed_nodes.",
+			fmt.Sprintf("%s stays on %s until %s is online again. To keep it there permanently, add %[2]s to allowed_nodes.",
 				d.Kind.Describe(d.State), d.State.Text("node"), strings.Join(targets, " or ")))
 	}
 }
@@ -94,8 +94,8 @@ func (d *Draft) PlanFixed(name string) {
 	case d.Creates(), settings.IsNull(state):
 		d.Plan.Values[name] = config
 	case settings.IsKnown(config) && !config.Equal(state):
-		d.Diags.AddAttributeWarning(settings.At(name), fmt.Sprintf("The %s stays where it is", d.Kind),
-			fmt.Sprintf("Configured is %s %q, but the %s is on %q. It is not moved by this provider: move it in Proxmox VE, or configure %q.",
+		d.Diags.AddAttributeWarning(settings.At(name), fmt.Sprintf("The existing %s is not moved", d.Kind),
+			fmt.Sprintf("The configuration has %s %q, but the %s is on %q. This attribute only applies at creation: move the guest in Proxmox VE, or configure %q.",
 				name, settings.TextOf(config), d.Kind, settings.TextOf(state), settings.TextOf(state)))
 	}
 }

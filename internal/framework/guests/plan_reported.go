@@ -184,12 +184,12 @@ func (d *Draft) PlanRestart() {
 		return
 	}
 	d.Plan.SetUnknown("reboot_required")
-	why := "waiting: " + strings.Join(d.State.List("reboot_required"), ", ")
+	why := "pending: " + strings.Join(d.State.List("reboot_required"), ", ")
 	if names := d.Kind.waiting(d.Plan.Values, d.State.Values, settings.MayWait); len(names) > 0 {
 		why = "changing: " + strings.Join(names, ", ")
 	}
 	d.Diags.AddAttributeWarning(settings.At("reboot"), fmt.Sprintf("%s %d may be restarted", d.Kind.title(), d.State.Integer("vmid")),
-		fmt.Sprintf("The %[1]s runs, and reboot is %[2]q: it is restarted if Proxmox VE cannot apply the change to the running %[1]s (%[3]s).", d.Kind, rebootAuto, why))
+		fmt.Sprintf("The %[1]s is running, and reboot is %[2]q: it is restarted if Proxmox VE cannot apply the change to the running %[1]s (%[3]s).", d.Kind, rebootAuto, why))
 }
 
 // planWaiting tells what a guest that goes on running does not take over: the next
@@ -220,8 +220,8 @@ func (k *Kind) warnWaiting(diags *diag.Diagnostics, vmid int, waiting []string) 
 	if len(waiting) == 0 {
 		return
 	}
-	diags.AddAttributeWarning(settings.At("reboot"), fmt.Sprintf("A running %s goes on with what it had", k),
-		fmt.Sprintf("%s %d takes these over when it starts next: %s. Restart it, or set reboot = %q to have that done here.",
+	diags.AddAttributeWarning(settings.At("reboot"), fmt.Sprintf("Changes are pending until the %s is rebooted", k),
+		fmt.Sprintf("%s %d applies these at its next start: %s. Reboot it from Proxmox VE, or set reboot = %q to let the apply do that.",
 			k.title(), vmid, strings.Join(waiting, ", "), rebootAuto))
 }
 

@@ -77,7 +77,7 @@ func loadTask(ctx context.Context, from framework.PrivateReader, diags *diag.Dia
 		return codec.UPID{}
 	}
 	upid, err := codec.ParseUPID(text)
-	framework.AddWarning(diags, "read the task that made the guest", err)
+	framework.AddWarning(diags, "read the task that created the guest", err)
 	return upid
 }
 

@@ -155,7 +155,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 
 // Save writes the state that was read.
 func (f *Refresh) Save(ctx context.Context, state settings.Document) {
-	framework.AddWarning(f.Diags, "read all of "+f.kind.Describe(state), f.unread)
+	framework.AddWarning(f.Diags, "read all settings of "+f.kind.Describe(state), f.unread)
 	state.Save(ctx, &f.resp.State.Raw, f.Diags)
 	SaveBirth(ctx, f.Private, f.Look.Config, f.Diags)
 }

@@ -30,8 +30,8 @@ func NewResource(name string, k *Kind) Resource {
 // cluster, which may change.
 func (r *Resource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
 	resp.IdentitySchema = identityschema.Schema{Attributes: map[string]identityschema.Attribute{
-		"vmid": identityschema.Int64Attribute{RequiredForImport: true, Description: "The guest's id in its cluster."},
-		"uid":  identityschema.StringAttribute{OptionalForImport: true, Description: "The random id that its marker carries."},
+		"vmid": identityschema.Int64Attribute{RequiredForImport: true, Description: "The guest's VMID."},
+		"uid":  identityschema.StringAttribute{OptionalForImport: true, Description: "The random id in the guest's marker."},
 	}}
 }
 

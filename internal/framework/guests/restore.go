@@ -25,12 +25,13 @@ const restoreFrom = "restore_from"
 func RestoreFrom(kind proxmox.Kind, instead string) schema.Attribute {
 	return schema.StringAttribute{
 		Optional: true, Computed: true,
-		MarkdownDescription: fmt.Sprintf("The backup to make the %[1]s from, the id of a volume that its node can read, such as `%[2]s`. It takes the place of %[3]s, which may stay configured. "+
-			"The copy has MAC addresses and a `uid` of its own, so that it can run beside the original; what is not configured is as in the backup. "+
-			"A change makes another guest. Leaving it out again changes nothing, and an imported guest is not replaced for it.",
+		MarkdownDescription: fmt.Sprintf("The backup to restore the %[1]s from: a volume id that its node can read, such as `%[2]s`. "+
+			"It takes precedence over %[3]s, which may stay configured. "+
+			"The restored guest gets its own MAC addresses and `uid`, so it can run beside the original; settings that are not configured come from the backup. "+
+			"%[4]s Removing it changes nothing, and setting it on an imported guest does not force replacement.",
 			kind, map[proxmox.Kind]string{
 				proxmox.KindVM: "local:backup/vzdump-qemu-110-2026_01_31-02_00_00.vma.zst", proxmox.KindContainer: "local:backup/vzdump-lxc-110-2026_01_31-02_00_00.tar.zst",
-			}[kind], instead),
+			}[kind], instead, Recreates(kind.String())),
 	}
 }
 
@@ -55,8 +56,9 @@ func (d *Draft) PlanRestore(known bool) {
 			return
 		}
 		if d.State.Provisioned() {
-			d.Diags.AddAttributeWarning(here, fmt.Sprintf("%s %d is not restored", d.Kind.title(), d.State.Integer("vmid")),
-				"It was imported, so that nobody knows what it was made from. This apply takes note of the backup. To make the guest anew from it, run terraform apply with -replace and its address.")
+			d.Diags.AddAttributeWarning(here, fmt.Sprintf("%s %d is not restored: it was imported", d.Kind.title(), d.State.Integer("vmid")),
+				"The source of an imported guest is unknown, so this apply only records the backup in the state. "+
+					"To recreate the guest from the backup, run terraform apply with -replace and its address.")
 		}
 	}
 }
@@ -71,11 +73,11 @@ func (c *Checker) CheckBackup(ctx context.Context, storage string) *proxmox.Gues
 	}
 	volid := d.Config.Text(restoreFrom)
 	if kind := proxmox.KindOf(volid); kind != d.Kind.Kind {
-		found := fmt.Sprintf("%q is no backup", volid)
+		found := fmt.Sprintf("%q is not a backup", volid)
 		if kind != "" {
 			found = fmt.Sprintf("%s is the backup of a %s", volid, kind)
 		}
-		d.Diags.AddAttributeError(here, found, fmt.Sprintf("Give the id of a volume with the backup of a %s. The data source proxmox_backups lists them.", d.Kind))
+		d.Diags.AddAttributeError(here, found, fmt.Sprintf("Set restore_from to the volume id of a backup of a %s. The data source proxmox_backups lists them.", d.Kind))
 		return nil
 	}
 	if !c.can(ctx, c.useOfBackup(volid)) {
@@ -87,7 +89,7 @@ func (c *Checker) CheckBackup(ctx context.Context, storage string) *proxmox.Gues
 		return nil
 	}
 	if backup.Template() {
-		d.Diags.AddAttributeError(here, volid+" is the backup of a template", "What is restored from it is a template again. Restore that in Proxmox VE, and clone it.")
+		d.Diags.AddAttributeError(here, volid+" is the backup of a template", "Restoring it would create a template. Restore it in Proxmox VE, and clone the result.")
 		return nil
 	}
 	if storage == "" {
@@ -117,7 +119,7 @@ func (c *Checker) checkOrigins(ctx context.Context, backup *proxmox.GuestConfig)
 func (c *Checker) WarnLacking(slots []string) {
 	if len(slots) > 0 {
 		c.draft.Diags.AddAttributeWarning(settings.At(restoreFrom), "The backup has no data for "+strings.Join(slots, ", "),
-			"It was left out when the backup was made, or was added since. It is made anew, and is empty.")
+			"It was excluded from the backup, or added later. It is created empty.")
 	}
 }
 

@@ -58,44 +58,44 @@ func Attributes(w Words) map[string]schema.Attribute {
 	maps.Copy(attributes, map[string]schema.Attribute{
 		"vmid": schema.Int64Attribute{
 			Optional: true, Computed: true, Validators: []validator.Int64{framework.VMID()},
-			MarkdownDescription: "The guest's id, inside the provider's `vmid_range`; the next unused one unless set. A change makes another guest.",
+			MarkdownDescription: "The guest's VMID, inside the provider's `vmid_range`. Defaults to the next unused one. " + Recreates(w.Kind),
 		},
 		"node": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: []validator.String{framework.NodeName()},
-			MarkdownDescription: fmt.Sprintf("The node to make the guest on: %s. A guest that has moved since is the same guest: "+
-				"an apply migrates it to this node, %s, unless it is on one of `allowed_nodes`. That needs VM.Migrate.", w.MadeOn, w.Moves),
+			MarkdownDescription: fmt.Sprintf("The node to create the guest on. Defaults to %s. "+
+				"If the guest is on another node that is not in `allowed_nodes`, an apply migrates it to this one, %s. Migration requires `VM.Migrate`.", w.MadeOn, w.Moves),
 		},
 		"allowed_nodes": schema.SetAttribute{
 			Optional: true, ElementType: types.StringType,
 			Validators: []validator.Set{setvalidator.SizeAtLeast(1), setvalidator.ValueStringsAre(framework.NodeName())},
-			MarkdownDescription: fmt.Sprintf("The nodes that the %s may be on. While it is on one of them, wherever HA or an operator has moved it, there is nothing to do; "+
-				"then `node` only says where it is made.", w.Kind),
+			MarkdownDescription: fmt.Sprintf("The nodes that the %s may run on. A migration between them, by HA or an operator, causes no diff; "+
+				"`node` then only selects where it is created.", w.Kind),
 		},
 		placementName: placementAttribute(w.Kind),
 		"pool": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: []validator.String{framework.PoolName()},
-			MarkdownDescription: "The pool that the guest is in; the provider's default unless set. Another one moves it, running or not, " +
-				"which needs Pool.Allocate on both pools. Left out, it stays where it is.",
+			MarkdownDescription: "The guest's resource pool. Defaults to the provider's `defaults.pool` at creation. " +
+				"Changing this moves the guest, running or not, and requires `Pool.Allocate` on both pools. Removing it leaves the guest in its pool.",
 		},
-		"uid": computed.String("The random id in the guest's marker, by which it is recognised."),
+		"uid": computed.String("The random id in the guest's marker, the line in its notes that proves that this resource owns it."),
 		"provisioned": schema.BoolAttribute{
-			Computed: true, MarkdownDescription: fmt.Sprintf("Whether the guest was finished: %s. While it is `false`, the next apply finishes it.", w.Made),
+			Computed: true, MarkdownDescription: fmt.Sprintf("Whether the guest is fully provisioned: %s. While this is `false`, the next apply resumes the work.", w.Made),
 		},
-		"marked": computed.Bool("Whether the guest carries its marker. One that has lost it is kept and left alone, see `restore_marker`."),
-		settings.AppliedName: computed.String("What the provider has to know of its last run: the settings that it applied from the configuration, " +
-			"which return to PVE's default once they are no longer configured, and the slots of the volumes that go with the guest."),
+		"marked": computed.Bool("Whether the guest's notes contain its marker. A guest without it stays in the state but is not changed; see `restore_marker`."),
+		settings.AppliedName: computed.String("Internal bookkeeping: the settings last applied from the configuration, " +
+			"which are reset to PVE's default when removed from it, and the slots of the volumes that are destroyed with the guest."),
 		"addresses": schema.MapNestedAttribute{
 			Computed: true, MarkdownDescription: "The addresses of all network devices, by slot, configured here or not.",
 			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 				"mac":  computed.String("The device's MAC address."),
 				"ipv4": computed.StringList("Its IPv4 addresses, without prefix length, the configured one first."),
-				"ipv6": computed.StringList("Its IPv6 addresses, likewise."),
+				"ipv6": computed.StringList("Its IPv6 addresses, without prefix length, the configured one first."),
 			}},
 		},
 		macAddresses:      computed.StringMap(Deprecated("`addresses[slot].mac`") + "The MAC address of each network device, by slot."),
-		"ipv4_address":    computed.String("The first IPv4 address in `addresses`; null where there is none."),
-		"ipv6_address":    computed.String("The first IPv6 address in `addresses`; null where there is none."),
-		"reboot_required": computed.StringSet("PVE's configuration keys whose new value waits for the guest's next start."),
+		"ipv4_address":    computed.String("The first IPv4 address in `addresses`, or null."),
+		"ipv6_address":    computed.String("The first IPv6 address in `addresses`, or null."),
+		"reboot_required": computed.StringSet("The PVE configuration keys with pending changes, which take effect at the guest's next start."),
 	})
 	return attributes
 }
@@ -106,8 +106,8 @@ func Description(kind string) settings.Setting {
 		Name: "description", Key: "description", Place: settings.Whole{}, Live: settings.AtOnce,
 		// PVE cuts what is blank at its end.
 		Form: settings.Text{Fold: func(text string) string { return strings.TrimRight(text, " \t\r\n") }},
-		Doc: fmt.Sprintf("The %s's notes, in Markdown, without the line that marks the guest as this provider's "+
-			"(`terraform-proxmox-uid=…`), which counts towards PVE's 8,192 characters.", kind),
+		Doc: fmt.Sprintf("The %s's notes, in Markdown. The provider adds its marker line (`terraform-proxmox-uid=…`), "+
+			"which is not shown here but counts towards PVE's limit of 8,192 characters.", kind),
 	}
 }
 
@@ -116,18 +116,18 @@ func Tags(kind string) settings.Setting {
 	return settings.Setting{
 		Name: "tags", Key: "tags", Place: settings.Whole{}, Live: settings.AtOnce,
 		Form: settings.TextSet{Spelling: settings.TagList, Validators: []validator.Set{setvalidator.ValueStringsAre(framework.Tag())}},
-		Doc:  fmt.Sprintf("The %s's tags. Another case makes no difference, unless the cluster's `tag-style` is case-sensitive.", kind),
+		Doc:  fmt.Sprintf("The %s's tags. Case is ignored, unless the cluster's `tag-style` is case-sensitive.", kind),
 	}
 }
 
 // VLAN is the form of a network device's VLAN.
-var VLAN = settings.Integer{Least: 1, Most: 4094, Instead: "For no VLAN leave it out, or give null."}
+var VLAN = settings.Integer{Least: 1, Most: 4094, Instead: "For no VLAN, omit it or set it to null."}
 
 // OnBoot is the setting of that name.
 func OnBoot(kind string) settings.Setting {
 	return settings.Setting{
 		Name: "on_boot", Key: "onboot", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Live: settings.AtOnce,
-		Doc: fmt.Sprintf("Whether the %s starts when its node does. PVE's default is `false`.", kind),
+		Doc: fmt.Sprintf("Whether the %s starts when its node boots.", kind),
 	}
 }
 
@@ -135,7 +135,7 @@ func OnBoot(kind string) settings.Setting {
 func Protection(what string) settings.Setting {
 	return settings.Setting{
 		Name: "protection", Key: "protection", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Live: settings.AtOnce,
-		Doc: fmt.Sprintf("Whether PVE refuses to destroy %s. PVE's default is `false`.", what),
+		Doc: fmt.Sprintf("Whether to protect %s from deletion.", what),
 	}
 }
 
@@ -167,8 +167,8 @@ func DestroysOnRemoval(device attr.Value) bool {
 func Reboot(kind string) settings.Setting {
 	return settings.Setting{
 		Name: "reboot", Source: settings.Local, Absent: types.StringValue(rebootNever), Form: settings.Choice(rebootNever, rebootAuto),
-		Doc: fmt.Sprintf("Whether an update may restart a running %s so that what cannot change while it runs takes effect: `never` (default), "+
-			"then `reboot_required` names what waits; or `auto`, then the plan says so.", kind),
+		Doc: fmt.Sprintf("Whether an update may reboot a running %s to apply pending changes. "+
+			"With `never`, `reboot_required` lists them; with `auto`, the plan announces the reboot.", kind),
 	}
 }
 
@@ -176,8 +176,8 @@ func Reboot(kind string) settings.Setting {
 func EnforcePower(kind string) settings.Setting {
 	return settings.Setting{
 		Name: "enforce_power", Source: settings.Local, Absent: types.BoolValue(false), Form: settings.Boolean{},
-		Doc: fmt.Sprintf("Whether an apply brings the %[1]s back to the configured `power` when somebody has changed it. Otherwise `power` acts only when "+
-			"it changes here, so that a %[1]s that was fenced is not started again.", kind),
+		Doc: fmt.Sprintf("Whether every apply restores the configured `power` after the %[1]s was started or stopped outside Terraform. "+
+			"Otherwise `power` acts only when its value changes, so that a fenced %[1]s is not started again.", kind),
 	}
 }
 
@@ -186,7 +186,7 @@ func EnforcePower(kind string) settings.Setting {
 func RestoreMarker(kind, birthmark string) settings.Setting {
 	return settings.Setting{
 		Name: "restore_marker", Source: settings.Local, Absent: types.BoolValue(false), Form: settings.Boolean{},
-		Doc: fmt.Sprintf("Whether the next apply writes the marker again when somebody has deleted its line from the notes. The %s is then known by its %s.", kind, birthmark),
+		Doc: fmt.Sprintf("Whether the next apply rewrites the marker if its line was deleted from the notes. The %s is then identified by its %s.", kind, birthmark),
 	}
 }
 
@@ -198,11 +198,11 @@ func StopGroup(kind, whose string) *settings.Group {
 			{
 				Name: "shutdown_timeout", Source: settings.Local, Absent: types.StringValue("60s"),
 				Form: settings.Text{Validators: []validator.String{framework.Duration()}},
-				Doc:  fmt.Sprintf("How long %s may take to shut down (`60s` unless set). `0s` stops it at once.", whose),
+				Doc:  fmt.Sprintf("How long to wait for %s to shut down. `0s` stops it immediately.", whose),
 			},
 			{
 				Name: "force", Source: settings.Local, Absent: types.BoolValue(true), Form: settings.Boolean{},
-				Doc: "Whether it is stopped hard when it has not shut down in time (`true` unless set); otherwise that is an error.",
+				Doc: "Whether to force a stop when the shutdown times out. Otherwise the timeout is an error.",
 			},
 		},
 	}
@@ -213,19 +213,20 @@ func StopGroup(kind, whose string) *settings.Group {
 func OnDestroyGroup(kind, when, unknown string) *settings.Group {
 	return &settings.Group{
 		Name: "on_destroy",
-		Doc:  fmt.Sprintf("What goes with the %s when it is %s. A destroy reads the state: apply a change of it first.", kind, when),
+		Doc:  fmt.Sprintf("What is deleted with the %s when it is %s. A destroy reads these options from the state, so apply a change to them first.", kind, when),
 		Settings: []settings.Setting{
 			{
 				Name: "unknown_disks", Source: settings.Local, Absent: types.StringValue(unknownRefuse), Form: settings.Choice(unknownRefuse, unknownDestroy),
-				Doc: fmt.Sprintf("%s: `refuse` (default) names them and destroys nothing; `destroy` lets them go with the %s.", unknown, kind),
+				Doc: fmt.Sprintf("%s: `refuse` fails with a list of them and destroys nothing; `destroy` deletes them with the %s.", unknown, kind),
 			},
 			{
 				Name: "unreferenced_disks", Source: settings.Local, Absent: types.BoolValue(false), Form: settings.Boolean{},
-				Doc: fmt.Sprintf("Whether volumes go too that carry the %s's id and that its configuration does not name (`false` unless set).", kind),
+				Doc: fmt.Sprintf("Whether to also delete volumes that have the %s's VMID but are not referenced in its PVE configuration.", kind),
 			},
 			{
 				Name: "purge", Source: settings.Local, Absent: types.BoolValue(false), Form: settings.Boolean{},
-				Doc: fmt.Sprintf("Whether the %[1]s is taken out of HA, replication and backup jobs (`false` unless set). Its own `ha` and `replication` go in any case; without it a %[1]s with others is not destroyed.", kind),
+				Doc: fmt.Sprintf("Whether to remove the %[1]s from HA, replication and backup jobs. Its own `ha` and `replication` are always removed. "+
+					"Without this, destroying a %[1]s fails if it has HA or replication that is not configured here.", kind),
 			},
 		},
 	}
@@ -240,11 +241,11 @@ func StartupGroup(kind, change string, uses ...settings.Use) *settings.Group {
 		}
 	}
 	return &settings.Group{
-		Name: "startup", Uses: uses, Doc: strings.TrimSpace(fmt.Sprintf("When the %s starts and stops among the node's guests. %s", kind, change)),
+		Name: "startup", Uses: uses, Doc: strings.TrimSpace(fmt.Sprintf("The %s's place in the startup and shutdown order of its node. %s", kind, change)),
 		Settings: []settings.Setting{
-			turn("order", "order", fmt.Sprintf("The %s's turn; guests stop in the opposite order. Those without one come last.", kind)),
-			turn("up_seconds", "up", fmt.Sprintf("How long the next guest waits after the %s's start, in seconds.", kind)),
-			turn("down_seconds", "down", fmt.Sprintf("How long the %s may take to shut down with the node, in seconds.", kind)),
+			turn("order", "order", fmt.Sprintf("The %s's position in the startup order; shutdown is in reverse. Guests without one start last.", kind)),
+			turn("up_seconds", "up", fmt.Sprintf("The delay between the %s's start and the next guest's, in seconds.", kind)),
+			turn("down_seconds", "down", fmt.Sprintf("The %s's shutdown timeout when the node shuts down, in seconds.", kind)),
 		},
 	}
 }

@@ -41,7 +41,7 @@ func addressGroup(name, title, example, suffix string, address, gateway validato
 			{
 				Name: "method", Live: settings.AtOnce, Place: settings.IPMethod{Prop: ip, Gateway: gw},
 				Form: settings.Choice(append([]string{settings.MethodStatic}, methods.Names...)...),
-				Doc:  "How the address is had: `static`, which an `address` implies, " + methods.Doc,
+				Doc:  "How the address is assigned: `static`, which an `address` implies, " + methods.Doc,
 			},
 		},
 	}

@@ -17,8 +17,8 @@ const (
 	WaitAddresses = "addresses"
 )
 
-// onTimeoutWarn is the value of on_wait_timeout that keeps a guest after a wait in
-// vain.
+// onTimeoutWarn is the value of on_wait_timeout that keeps a guest when the wait
+// times out.
 const onTimeoutWarn = "warn"
 
 // WaitFor is the setting of that name, which takes the words beside
@@ -27,8 +27,8 @@ func WaitFor(kind, doc string, uses []settings.Use, words ...string) settings.Se
 	return settings.Setting{
 		Name: "wait_for", Source: settings.Local, Absent: types.StringValue(WaitNone), Uses: uses,
 		Form: settings.Choice(append([]string{WaitNone, WaitAddresses}, words...)...),
-		Doc: fmt.Sprintf("What an apply that starts the %s waits for: `none` (default); `addresses`, until each network device has the addresses that it is "+
-			"configured to have, static or leased, and where nothing is configured, until one has an IPv4 address; %s A refresh never waits.", kind, doc),
+		Doc: fmt.Sprintf("What an apply waits for after it starts the %s: `none`; `addresses`, "+
+			"until each network device has its configured static or DHCP addresses or, if none are configured, until one device has an IPv4 address; %s A refresh never waits.", kind, doc),
 	}
 }
 
@@ -36,8 +36,8 @@ func WaitFor(kind, doc string, uses []settings.Use, words ...string) settings.Se
 func OnWaitTimeout(kind string) settings.Setting {
 	return settings.Setting{
 		Name: "on_wait_timeout", Source: settings.Local, Absent: types.StringValue(onTimeoutWarn), Form: settings.Choice(onTimeoutWarn, OnTimeoutFail),
-		Doc: fmt.Sprintf("What becomes of a wait that ends with the create timeout: `warn` (default) keeps the %[1]s with `provisioned = false`, "+
-			"and the next apply goes on waiting; `fail` is an error, and the next apply replaces the %[1]s.", kind),
+		Doc: fmt.Sprintf("What happens when `wait_for` reaches the create timeout. "+
+			"`warn` keeps the %[1]s with `provisioned = false`, and the next apply continues to wait. `fail` is an error, and the next apply destroys and recreates the %[1]s.", kind),
 	}
 }
 

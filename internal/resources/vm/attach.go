@@ -19,7 +19,7 @@ import (
 func (d *vmDraft) checkAttach(at path.Path, slot string, disk map[string]attr.Value) {
 	for _, name := range []string{"size_gib", "storage", "format"} {
 		if !settings.IsNull(disk[name]) {
-			d.Diags.AddAttributeError(at.AtName(name), fmt.Sprintf("%s of %s is what the volume has", name, slot), "Attach the volume first, and change it afterwards.")
+			d.Diags.AddAttributeError(at.AtName(name), fmt.Sprintf("Cannot change %s of %s while attaching its volume", name, slot), "Attach the volume first, and change it afterwards.")
 		}
 	}
 	volume := settings.TextOf(disk["attach"])
@@ -38,9 +38,9 @@ func (d *vmDraft) checkAttach(at path.Path, slot string, disk map[string]attr.Va
 	slices.Sort(unused)
 	detail := "It has no unused volumes."
 	if len(unused) > 0 {
-		detail = "It has these: " + strings.Join(unused, ", ") + "."
+		detail = "Its unused volumes are: " + strings.Join(unused, ", ") + "."
 	}
-	d.Diags.AddAttributeError(at.AtName("attach"), volume+" is no unused volume of the VM", detail)
+	d.Diags.AddAttributeError(at.AtName("attach"), "Cannot attach "+volume+": it is not an unused volume of the VM", detail)
 }
 
 // attached reports whether a disk has the volume that it is to be given; what
@@ -57,20 +57,20 @@ func checkUnused(config *proxmox.GuestConfig, slot, volume string) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("%s cannot be attached as %s: it is no unused volume of the VM", volume, slot)
+	return fmt.Errorf("%s cannot be attached as %s: it is not an unused volume of the VM", volume, slot)
 }
 
 // checkHostDevice refuses what only a volume has for a disk that is a device of the node,
 // and a device for a slot that holds something else. real is empty for a new slot.
 func (d *vmDraft) checkHostDevice(at path.Path, slot string, real codec.Disk, disk map[string]attr.Value) {
 	if device := settings.TextOf(disk["host_device"]); device != "" && real.Volume != "" && device != real.Volume && len(d.Replaces) == 0 {
-		d.Diags.AddAttributeError(at.AtName("host_device"), slot+" is another disk",
-			"It is "+real.Volume+". A device of the node is for a slot that is new: choose another, or remove this disk in an apply of its own.")
+		d.Diags.AddAttributeError(at.AtName("host_device"), "Cannot set host_device: "+slot+" already has another disk",
+			"It is "+real.Volume+". Choose a free slot, or remove this disk in a separate apply first.")
 		return
 	}
 	for _, name := range []string{"size_gib", "storage", "format", "import_from", "attach"} {
 		if !settings.IsNull(disk[name]) {
-			d.Diags.AddAttributeError(at.AtName(name), fmt.Sprintf("%s is a device of the node, and takes no %s", slot, name), "Leave "+name+" out.")
+			d.Diags.AddAttributeError(at.AtName(name), fmt.Sprintf("%s is a host device, which does not support %s", slot, name), "Remove "+name+".")
 		}
 	}
 }
@@ -88,7 +88,7 @@ func (d *vmDraft) checkHostDeviceOptions(c *guests.Checker) {
 		}
 		if slot := string(steps[1].(path.PathStepElementKeyString)); isHostDevice(d.Device(slot)) {
 			d.Diags.AddAttributeError(at, fmt.Sprintf("Only root@pam can set %s", at),
-				slot+" is a device of the node. Sign in as root@pam with its password, or change it on the node.")
+				slot+" is a host device. Log in as root@pam with its password, or change it on the node.")
 		}
 	})
 }

@@ -47,7 +47,7 @@ func (d *vmDraft) checkDisk(at path.Path, slot string, disk map[string]attr.Valu
 	real, exists := d.diskInState(slot)
 	switch {
 	case exists && real.IsCDROM():
-		d.Diags.AddAttributeError(at, slot+" is a CD-ROM drive", "The VM has "+slot+"="+real.Text()+". A disk needs another slot.")
+		d.Diags.AddAttributeError(at, "Cannot use "+slot+" for a disk: it is a CD-ROM drive", "The VM has "+slot+"="+real.Text()+". A disk needs another slot.")
 		return
 	case d.replacesDisk(slot):
 	case !exists:
@@ -56,10 +56,10 @@ func (d *vmDraft) checkDisk(at path.Path, slot string, disk map[string]attr.Valu
 	case !settings.IsNull(disk["host_device"]) || isHostDevice(real.Volume):
 		d.checkHostDevice(at, slot, real, disk)
 	case !d.attached(slot, real, disk):
-		d.Diags.AddAttributeError(at.AtName("attach"), slot+" has a volume already", "It is "+real.Volume+". A volume is attached to a slot that is new.")
+		d.Diags.AddAttributeError(at.AtName("attach"), "Cannot attach a volume: "+slot+" has a volume already", "It is "+real.Volume+". Choose a free slot.")
 	case settings.IsKnown(disk["import_from"]) && settings.Entries(d.State.Values["disks"])[slot] == nil && !d.Imported:
-		d.Diags.AddAttributeWarning(at.AtName("import_from"), slot+" is there already", "It is "+real.Volume+", into which no image is copied. "+
-			"An apply that was killed may have made it. If it is another disk, remove it in Proxmox VE, or choose another slot.")
+		d.Diags.AddAttributeWarning(at.AtName("import_from"), "Cannot import an image: "+slot+" already exists", "It is "+real.Volume+", and import_from only creates new disks. "+
+			"An apply that was killed may have created it. If it is another disk, remove it in Proxmox VE, or choose another slot.")
 	case real.Size != nil:
 		d.checkGrowth(at, slot, disk["size_gib"], *real.Size, "is")
 	}
@@ -81,7 +81,7 @@ func (d *vmDraft) checkGrowth(at path.Path, slot string, want attr.Value, real c
 		return
 	}
 	d.Diags.AddAttributeError(at.AtName("size_gib"), slot+" is larger than configured",
-		fmt.Sprintf("The disk %s %s, configured is %s. PVE cannot shrink a disk: configure at least size_gib = %v, what it has now.",
+		fmt.Sprintf("The disk %s %s, but %s is configured. PVE cannot shrink a disk: configure at least size_gib = %v, its current size.",
 			verb, real, settings.BytesOf(want), settings.InGiB(real)))
 }
 
@@ -91,12 +91,12 @@ func (d *vmDraft) checkNewDisk(at path.Path, slot string, disk map[string]attr.V
 	case !settings.IsNull(disk["host_device"]):
 		d.checkHostDevice(at, slot, codec.Disk{}, disk)
 	case !settings.IsNull(disk["attach"]) && !settings.IsNull(disk["import_from"]):
-		d.Diags.AddAttributeError(at.AtName("import_from"), "attach and import_from exclude each other", "Give one of them.")
+		d.Diags.AddAttributeError(at.AtName("import_from"), "attach and import_from are mutually exclusive", "Set only one of them.")
 	case !settings.IsNull(disk["attach"]):
 		d.checkAttach(at, slot, disk)
 	case settings.IsNull(disk["size_gib"]) && settings.IsNull(disk["import_from"]):
-		d.Diags.AddAttributeError(at.AtName("size_gib"), slot+" would be a new disk and needs a size",
-			"There is no disk at "+slot+" yet, so that a new, empty one is made: give size_gib.")
+		d.Diags.AddAttributeError(at.AtName("size_gib"), "Cannot create the disk "+slot+": it needs a size",
+			"There is no disk at "+slot+" yet, so an empty one is created. Set size_gib.")
 	}
 }
 
@@ -104,7 +104,7 @@ func (d *vmDraft) checkNewDisk(at path.Path, slot string, disk map[string]attr.V
 func (d *vmDraft) checkWait() {
 	enabled := settings.Fields(d.Will()["agent"])["enabled"]
 	if guests.Waits(d.Plan) && settings.IsKnown(enabled) && !settings.IsTrue(enabled) {
-		d.Diags.AddAttributeError(settings.At("wait_for"), "There is no agent to wait for", "agent.enabled is false, so that PVE does not talk to an agent in the VM. Enable it.")
+		d.Diags.AddAttributeError(settings.At("wait_for"), "Cannot wait for the guest agent: it is disabled", "wait_for needs the QEMU guest agent. Set agent.enabled = true, or remove wait_for.")
 	}
 }
 
@@ -136,8 +136,8 @@ func (d *vmDraft) checkAddressed() {
 		}
 	}
 	d.Diags.AddAttributeWarning(settings.At("wait_for"), "Nothing gives the VM an address to wait for",
-		"Its cloud-init drive names none, so that most systems take none, and the apply would wait until its create timeout. "+
-			`Set cloud_init = { interfaces = { net0 = { ipv4 = { method = "dhcp" } } } }, or leave wait_for out.`)
+		"Its cloud-init drive configures no address, so most systems get none, and the apply would time out. "+
+			`Set cloud_init = { interfaces = { net0 = { ipv4 = { method = "dhcp" } } } }, or remove wait_for.`)
 }
 
 // checkRemovals refuses to take away what the guest needs. PVE's own interface
@@ -148,8 +148,7 @@ func (d *vmDraft) checkRemovals() {
 	}
 	for _, slot := range guests.Removed("network", d.Applied, d.Config) {
 		if all := guests.SortedSlots(settings.Entries(d.State.Values["addresses"])); len(all) > 0 && slot == all[0] {
-			d.Diags.AddAttributeError(settings.At("network"), slot+" cannot be removed", "It is the VM's first network device, to which its address and its cloud-init data belong. "+
-				"Keep it as it is with network = { "+slot+" = {} }. Set link_down to cut it off.")
+			d.Diags.AddAttributeError(settings.At("network"), slot+" cannot be removed: it is the VM's first network device", "The VM's address and cloud-init data belong to it. Keep it unchanged with network = { "+slot+" = {} }, or set link_down to disconnect it.")
 		}
 	}
 }

@@ -33,7 +33,7 @@ func (d *vmDraft) askMove(ctx context.Context, c *guests.Checker) (how, refusal 
 	migration.Running = migration.Running && codec.Bool(d.keepsRunning())
 	how = "It is stopped."
 	if migration.Running {
-		how = "It goes on running meanwhile."
+		how = "It keeps running during the migration."
 	}
 	if disks := migration.Copied(); len(disks) > 0 {
 		how += fmt.Sprintf(" Its volumes on storages that are not shared are copied: %s.", disks)
@@ -44,7 +44,7 @@ func (d *vmDraft) askMove(ctx context.Context, c *guests.Checker) (how, refusal 
 		return ok && name.UID == d.State.Text("uid")
 	})
 	if d.leavesSeed = len(foreign) < len(images); d.leavesSeed {
-		how += " Its seed is on a storage that is not shared, and is made anew there."
+		how += " Its seed is on a storage that is not shared, and is recreated on the target node."
 		d.planSeed(ctx)
 	}
 	landing := ""
@@ -53,7 +53,7 @@ func (d *vmDraft) askMove(ctx context.Context, c *guests.Checker) (how, refusal 
 	}
 	refusal = migration.Refusal(target, landing)
 	if refusal == "" && len(foreign) > 0 {
-		refusal = fmt.Sprintf("its drives hold images of a storage that is not shared, %s, which have to be taken out first", strings.Join(foreign, ", "))
+		refusal = fmt.Sprintf("its CD-ROM drives contain images on a storage that is not shared, %s, which have to be ejected first", strings.Join(foreign, ", "))
 	}
 	if refusal == "" {
 		refusal, err = d.migrationRefusal(ctx, c, migration)

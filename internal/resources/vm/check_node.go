@@ -43,7 +43,8 @@ func (d *vmDraft) checkCount(ctx context.Context, c *guests.Checker) {
 	cpu := settings.Fields(d.Will()["cpu"])
 	count := max(integerOf(cpu["cores"]), 1) * max(integerOf(cpu["sockets"]), 1)
 	if most := int64(nodes[i].MaxCPU); count > most {
-		d.Diags.AddAttributeError(settings.At("cpu"), fmt.Sprintf("Node %s has %d processors, not %d", c.Node, most, count), "PVE starts no VM with more than its node has.")
+		d.Diags.AddAttributeError(settings.At("cpu"), fmt.Sprintf("Too many vCPUs: node %s has %d processors, not %d", c.Node, most, count), "PVE does not start a VM with more vCPUs "+
+			"than its node has. Lower cpu.cores or cpu.sockets, or choose another node.")
 	}
 }
 
@@ -57,15 +58,15 @@ func (d *vmDraft) checkModel(ctx context.Context, c *guests.Checker, at path.Pat
 	if slices.Contains(models, model) {
 		return
 	}
-	detail := "See qm cpu-models or the CPU types in PVE's web interface; one of the cluster's own is named custom-…."
+	detail := "See qm cpu-models or the CPU types in PVE's web interface; the name of a custom model starts with custom-."
 	i := slices.IndexFunc(models, func(known string) bool { return strings.EqualFold(known, strings.TrimSpace(model)) })
 	switch {
 	case i >= 0:
 		detail = "It is spelled " + models[i] + "."
 	case strings.HasPrefix(model, "custom-"):
-		detail = "The cluster has no such model, or the token may not see it, which takes Mapping.Use on /mapping/cpu, and in PVE 8 Sys.Audit on /nodes."
+		detail = "The cluster has no such custom model, or the token cannot see it: that requires Mapping.Use on /mapping/cpu, and in PVE 8 Sys.Audit on /nodes."
 	}
-	d.Diags.AddAttributeError(at, fmt.Sprintf("Node %s knows no processor %q", c.Node, model), detail)
+	d.Diags.AddAttributeError(at, fmt.Sprintf("Node %s has no CPU type %q", c.Node, model), detail)
 }
 
 // checkSnippet wants a snippet to be there, as far as the token may look: PVE leaves all
@@ -88,7 +89,7 @@ func (d *vmDraft) checkSnippet(ctx context.Context, c *guests.Checker, at path.P
 		return
 	}
 	d.Diags.AddAttributeError(at, fmt.Sprintf("There is no snippet %s on node %s", volid, c.Node),
-		"The VM would not start. Put it there first. If the same run does that, take its name from an output of that resource, which is known only then.")
+		"The VM would not start. Put the snippet on the node first. If the same apply does that, take its name from a computed attribute of that resource.")
 }
 
 // checkCompany refuses settings that want something else of the VM; has is what it has
@@ -101,7 +102,7 @@ func (d *vmDraft) checkCompany(has attr.Value) {
 	for slot, device := range d.Elements("pci") {
 		if settings.IsTrue(device["pcie"]) && !isUnknown(model) && !strings.Contains(settings.TextOf(model), "q35") {
 			d.Diags.AddAttributeError(settings.At("pci").AtMapKey(slot).AtName("pcie"), "PCI Express needs q35",
-				`The VM's machine is another one, and would not start. Set machine = { type = "q35" }, or leave pcie out.`)
+				`With another machine type the VM would not start. Set machine = { type = "q35" }, or remove pcie.`)
 		}
 	}
 	devices, configured := settings.Fields(has)["network"], settings.Entries(d.Config.Values["network"])
@@ -114,7 +115,7 @@ func (d *vmDraft) checkCompany(has attr.Value) {
 		_, held := settings.Entries(devices)[slot]
 		if _, there := real[slot]; !given && !held && !there {
 			d.Diags.AddAttributeError(settings.At("cloud_init").AtName("interfaces").AtMapKey(slot), "The VM has no network device "+slot,
-				fmt.Sprintf("Configure network.%s, or take it out of cloud_init.interfaces.", slot))
+				fmt.Sprintf("Configure network.%s, or remove it from cloud_init.interfaces.", slot))
 		}
 	}
 }

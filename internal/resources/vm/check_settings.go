@@ -18,8 +18,8 @@ import (
 func (d *vmDraft) checkHardware() {
 	d.EachChange(func(s *settings.Setting, at path.Path, _, held attr.Value) {
 		if s.Fixed && settings.IsKnown(held) && len(d.Replaces) == 0 {
-			d.Diags.AddAttributeError(at, fmt.Sprintf("%s cannot be changed", at),
-				"It is given when the device is made. Take the device out of the configuration, apply, and add it anew: its content is lost.")
+			d.Diags.AddAttributeError(at, fmt.Sprintf("%s cannot be changed after the device is created", at),
+				"To change it, remove the device from the configuration, apply, and add it again. Its content is lost.")
 		}
 	})
 	for slot, disk := range d.Elements("disks") {
@@ -46,8 +46,8 @@ func (d *vmDraft) checkProtected(stays bool) {
 		return
 	}
 	for _, slot := range removedDrives(d.Applied, d.Config) {
-		d.Diags.AddAttributeError(settings.At("protection"), "The VM is protected, so that "+slot+" cannot be removed",
-			"PVE takes no drives from a protected VM. Set protection to false, or keep the drive.")
+		d.Diags.AddAttributeError(settings.At("protection"), slot+" cannot be removed: the VM is protected",
+			"PVE does not remove drives from a protected VM. Set protection to false, or keep the drive.")
 	}
 }
 
@@ -60,8 +60,8 @@ func (d *vmDraft) checkBus(at path.Path, slot string, disk map[string]attr.Value
 		if s.KnownTo(slot) || !settings.IsKnown(value) || s.IsAbsent(value) {
 			continue
 		}
-		d.Diags.AddAttributeError(at.AtName(s.Name), fmt.Sprintf("%s is not for %s disks", s.Name, bus),
-			fmt.Sprintf("PVE knows it for %s disks only.", strings.Join(s.Buses, ", ")))
+		d.Diags.AddAttributeError(at.AtName(s.Name), fmt.Sprintf("%s is not supported on %s disks", s.Name, bus),
+			fmt.Sprintf("PVE supports it on %s disks only.", strings.Join(s.Buses, ", ")))
 	}
 }
 
@@ -79,8 +79,8 @@ func (d *vmDraft) checkLimits(at path.Path, limits map[string]attr.Value) {
 			d.checkBeside(at, limits, bound+"_max", bound)
 			d.checkBeside(at, limits, bound+"_max_seconds", bound+"_max")
 			if subject != "" && !isZero(limits[bound]) && !isZero(limits[kind]) {
-				d.Diags.AddAttributeError(at.AtName(bound), fmt.Sprintf("%s and %s exclude each other", bound, kind),
-					"Bound all operations together, or reads and writes apart.")
+				d.Diags.AddAttributeError(at.AtName(bound), fmt.Sprintf("%s and %s are mutually exclusive", bound, kind),
+					"Set either the combined limit, or separate limits for reads and writes.")
 			}
 		}
 	}
@@ -88,7 +88,7 @@ func (d *vmDraft) checkLimits(at path.Path, limits map[string]attr.Value) {
 
 func (d *vmDraft) checkBeside(at path.Path, limits map[string]attr.Value, name, needed string) {
 	if !isZero(limits[name]) && isZero(limits[needed]) && !isUnknown(limits[needed]) {
-		d.Diags.AddAttributeError(at.AtName(name), name+" needs "+needed, "PVE takes it only beside "+needed+", which it exceeds.")
+		d.Diags.AddAttributeError(at.AtName(name), name+" needs "+needed, "A burst setting is only valid together with "+needed+". Set that too.")
 	}
 }
 
@@ -104,9 +104,9 @@ func (d *vmDraft) checkSource(at path.Path, device map[string]attr.Value) {
 	mapping, host := device["mapping"], device["host"]
 	switch {
 	case settings.IsNull(mapping) && settings.IsNull(host):
-		d.Diags.AddAttributeError(at, "Which device is not said", "Give mapping, the resource mapping of a device, or host.")
+		d.Diags.AddAttributeError(at, "Missing mapping or host", "Set mapping to the name of a resource mapping, or host to a device of the node.")
 	case !settings.IsNull(mapping) && !settings.IsNull(host):
-		d.Diags.AddAttributeError(at.AtName("host"), "mapping and host exclude each other", "Give one of them.")
+		d.Diags.AddAttributeError(at.AtName("host"), "mapping and host are mutually exclusive", "Set only one of them.")
 	}
 }
 
@@ -115,7 +115,7 @@ func (d *vmDraft) checkProcessors(cpu map[string]attr.Value) {
 	plugged, cores, sockets := integerOf(cpu["vcpus"]), integerOf(cpu["cores"]), integerOf(cpu["sockets"])
 	configured := settings.Fields(d.Config.Values["cpu"])
 	if settings.IsKnown(configured["vcpus"]) && cores > 0 && sockets > 0 && plugged > cores*sockets {
-		d.Diags.AddAttributeError(settings.At("cpu").AtName("vcpus"), "More processors are plugged in than there are",
+		d.Diags.AddAttributeError(settings.At("cpu").AtName("vcpus"), "vcpus exceeds cores times sockets",
 			fmt.Sprintf("vcpus is %d, cores times sockets is %d.", plugged, cores*sockets))
 	}
 }
@@ -132,9 +132,9 @@ func (d *vmDraft) checkMachine(machine map[string]attr.Value) {
 	case viommu == "intel" && !isUnknown(model) && !strings.Contains(settings.TextOf(model), "q35"):
 		d.Diags.AddAttributeError(here.AtName("viommu"), "Intel's virtual IOMMU needs q35", "Set machine.type to q35, or viommu to virtio.")
 	case viommu == "intel" && bits != 0 && bits != 39 && bits != 48:
-		d.Diags.AddAttributeError(here.AtName("aw_bits"), "Intel's virtual IOMMU knows 39 and 48 bits", fmt.Sprintf("aw_bits is %d.", bits))
+		d.Diags.AddAttributeError(here.AtName("aw_bits"), "Intel's virtual IOMMU supports only 39 and 48 bits", fmt.Sprintf("aw_bits is %d.", bits))
 	case viommu == "" && bits != 0 && !isUnknown(machine["viommu"]):
-		d.Diags.AddAttributeError(here.AtName("aw_bits"), "There is no virtual IOMMU", "aw_bits is the width of its addresses: set viommu.")
+		d.Diags.AddAttributeError(here.AtName("aw_bits"), "aw_bits needs a virtual IOMMU", "aw_bits is the address width of the virtual IOMMU. Set viommu, or remove aw_bits.")
 	}
 }
 
@@ -142,7 +142,7 @@ func (d *vmDraft) checkMachine(machine map[string]attr.Value) {
 func (d *vmDraft) checkBalloon(memory map[string]attr.Value) {
 	configured := settings.Fields(d.Config.Values["memory"])
 	if mib := integerOf(memory["mib"]); settings.IsKnown(configured["balloon_mib"]) && mib > 0 && integerOf(memory["balloon_mib"]) > mib {
-		d.Diags.AddAttributeError(settings.At("memory").AtName("balloon_mib"), "The balloon leaves more memory than there is",
+		d.Diags.AddAttributeError(settings.At("memory").AtName("balloon_mib"), "balloon_mib exceeds the VM's memory",
 			fmt.Sprintf("balloon_mib is %d, mib is %d.", integerOf(memory["balloon_mib"]), mib))
 	}
 }

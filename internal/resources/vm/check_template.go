@@ -55,7 +55,7 @@ func (d *vmDraft) checkPassthrough(c *guests.Checker, template *proxmox.GuestCon
 // checkBackup checks the backup and what is made from it.
 func (d *vmDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 	if isLinked(d.Config) {
-		d.Diags.AddAttributeError(settings.At("linked_clone"), "What is restored from a backup is no linked clone", "Leave linked_clone out, as long as restore_from is configured.")
+		d.Diags.AddAttributeError(settings.At("linked_clone"), "A VM restored from a backup cannot be a linked clone", "Remove linked_clone while restore_from is set.")
 	}
 	backup := c.CheckBackup(ctx, d.storage())
 	if backup == nil {
@@ -69,9 +69,11 @@ func (d *vmDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 		device, at := !settings.IsNull(disk["host_device"]), settings.At("disks").AtMapKey(slot).AtName("host_device")
 		switch {
 		case device && held:
-			d.Diags.AddAttributeError(at, slot+" comes back from the backup as a volume", "PVE restores nothing to a device of the node. Leave host_device out, and give the VM a storage.")
+			d.Diags.AddAttributeError(at, "Cannot restore "+slot+" to a host device", "PVE restores it from the backup as a volume. "+
+				"Remove host_device, and set storage for the VM.")
 		case device:
-			d.Diags.AddAttributeWarning(at, slot+" is not restored", "It is the node's device as it is now. Two VMs that run with one device destroy its data: keep the original stopped.")
+			d.Diags.AddAttributeWarning(at, slot+" is not restored: it is a host device", "The device is attached with its current content. "+
+				"Two running VMs that share a device destroy its data: keep the original stopped.")
 		case !held && settings.IsNull(disk["import_from"]) && !isHeld(disk):
 			lacking = append(lacking, slot)
 		}
@@ -105,7 +107,7 @@ func origin(template *proxmox.GuestConfig) string {
 func (d *vmDraft) findTemplate(ctx context.Context, c *guests.Checker, vmid int) (*proxmox.GuestConfig, bool) {
 	here := settings.At("template")
 	if c.Bounds.Contains(vmid) {
-		d.Diags.AddAttributeError(here, fmt.Sprintf("Template %d lies inside the vmid_range", vmid),
+		d.Diags.AddAttributeError(here, fmt.Sprintf("Template %d is inside the vmid_range", vmid),
 			fmt.Sprintf("The range %s is for guests that the provider creates and destroys. Add %d to vmid_range.except, or move the template.", c.Bounds, vmid))
 		return nil, false
 	}
@@ -170,7 +172,7 @@ func (d *vmDraft) checkBootDisk(template *proxmox.GuestConfig) {
 func (d *vmDraft) checkTemplateDisk(template *proxmox.GuestConfig, slot string, disk map[string]attr.Value) {
 	here := settings.At("disks").AtMapKey(slot)
 	if _, isDrive := template.CDROMs()[slot]; isDrive {
-		d.Diags.AddAttributeError(here, slot+" is a CD-ROM drive", fmt.Sprintf("In %s it is %s=%s. A disk needs another slot.", origin(template), slot, template.Get(slot)))
+		d.Diags.AddAttributeError(here, "Cannot use "+slot+" for a disk: it is a CD-ROM drive", fmt.Sprintf("In %s it is %s=%s. A disk needs another slot.", origin(template), slot, template.Get(slot)))
 		return
 	}
 	real, exists := template.Disks()[slot]
@@ -184,8 +186,8 @@ func (d *vmDraft) checkTemplateDisk(template *proxmox.GuestConfig, slot string, 
 	}
 	// What a VM is restored from says what is on its disks, whatever they were made from once.
 	if !settings.IsNull(disk["import_from"]) && !guests.IsRestored(d.Plan) {
-		d.Diags.AddAttributeError(here.AtName("import_from"), slot+" comes from the template",
-			fmt.Sprintf("Template %d has %s=%s. An image is for a disk in another slot, or for a VM without a template.", template.VMID, slot, template.Get(slot)))
+		d.Diags.AddAttributeError(here.AtName("import_from"), "Cannot import an image: "+slot+" comes from the template",
+			fmt.Sprintf("Template %d has %s=%s. Use import_from in another slot, or in a VM without a template.", template.VMID, slot, template.Get(slot)))
 	}
 	if real.Size != nil {
 		d.checkGrowth(here, slot, disk["size_gib"], *real.Size, "of "+origin(template)+" is")
@@ -204,7 +206,7 @@ func (d *vmDraft) checkDiskRemovals(ctx context.Context, c *guests.Checker) {
 		return
 	}
 	if boot, ok := config.BootDisk(); ok && slices.Contains(removed, boot) {
-		d.Diags.AddAttributeError(settings.At("disks"), boot+" cannot be removed", "It is the disk that the VM boots from. Keep it as it is with disks = { "+boot+" = {} }. "+
-			"To boot from another one, change boot_order first.")
+		d.Diags.AddAttributeError(settings.At("disks"), boot+" cannot be removed: it is the boot disk", "Keep it unchanged with disks = { "+boot+" = {} }. To boot from another disk, "+
+			"change boot_order first.")
 	}
 }

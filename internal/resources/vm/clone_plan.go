@@ -33,7 +33,7 @@ func (d *vmDraft) planLinked() {
 		d.Plan.Values[name] = config
 		if isLinked(d.Config) && !settings.IsNull(d.Config.Values["storage"]) {
 			d.Diags.AddAttributeError(settings.At("storage"), "A linked clone has no storage of its own",
-				"It stands on its template's disks, where they are. Leave storage out, or linked_clone.")
+				"Its disks stay on the template's storage. Remove storage or linked_clone.")
 		}
 	case settings.IsNull(config) || d.Undecided(config):
 	default:
@@ -58,8 +58,9 @@ func (d *vmDraft) checkLinked(template *proxmox.GuestConfig) {
 		if disks[slot].IsBase() {
 			continue
 		}
-		d.Diags.AddAttributeError(settings.At("linked_clone"), fmt.Sprintf("Template %d has no linked clones", template.VMID),
-			fmt.Sprintf("Its %s is %s, and the storage %q cannot link to it: LVM and iSCSI make full clones only. Leave linked_clone out, or move the template to another storage.",
+		d.Diags.AddAttributeError(settings.At("linked_clone"), fmt.Sprintf("Cannot create a linked clone of template %d", template.VMID),
+			fmt.Sprintf("Its %s is %s, and the storage %q does not support linked clones: LVM and iSCSI allow full clones only. "+
+				"Remove linked_clone, or move the template to another storage.",
 				slot, disks[slot].Volume, disks[slot].Storage()))
 		return
 	}
@@ -75,8 +76,8 @@ func (d *vmDraft) checkElsewhere(ctx context.Context, c *guests.Checker, templat
 		framework.AddAttributeError(d.Diags, here, fmt.Sprintf("clone template %d to %s", template.VMID, c.Node), err)
 	case way.local == "":
 	case isLinked(d.Plan):
-		d.Diags.AddAttributeError(here, fmt.Sprintf("Linked clones of template %d are on %s alone", template.VMID, template.Node),
-			"Its disks are on no shared storage. Make the VM there, or leave linked_clone out.")
+		d.Diags.AddAttributeError(here, fmt.Sprintf("Linked clones of template %d can only be created on %s", template.VMID, template.Node),
+			"Its disks are not on shared storage. Create the VM on that node, or remove linked_clone.")
 	default:
 		d.relocates = true
 		d.Diags.AddAttributeWarning(here, fmt.Sprintf("The VM is cloned on %s, and migrated to %s before its first start", template.Node, c.Node),

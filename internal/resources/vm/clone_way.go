@@ -46,7 +46,7 @@ func findWay(ctx context.Context, client *proxmox.Client, template *proxmox.Gues
 		return way{node: node, storage: storage}, nil
 	}
 	if device := deviceOfNode(template); device != "" {
-		return way{}, fmt.Errorf("its %s is a device of %s, with which PVE migrates no VM", device, template.Node)
+		return way{}, fmt.Errorf("its %s is a host device of %s, which prevents migration", device, template.Node)
 	}
 	there, err := client.View.Storages(ctx, node)
 	if err != nil {
@@ -98,15 +98,15 @@ func checkCopy(template *proxmox.GuestConfig, slot string, found way, storage st
 	isImage := disk.IsCDROM() && !disk.IsCloudInit()
 	switch {
 	case isImage && !bool(from.Shared):
-		return fmt.Errorf("PVE copies no images, so that %s has to be taken out of the template's drive", disk.Volume)
+		return fmt.Errorf("PVE does not copy ISO images, so %s has to be ejected from the template's drive", disk.Volume)
 	case isImage, found.storage != "", bool(from.Shared) && storage == "":
 		return nil // It stays, or is cloned to where it goes.
 	case bool(from.Shared):
-		return fmt.Errorf("PVE copies nothing from a shared storage, and that node has no storage %s", storage)
+		return fmt.Errorf("PVE does not copy disks from a shared storage, and that node has no storage %s", storage)
 	case to.Storage == "" && storage != "":
 		return nil // It is misspelt, or not on that node, which is said of all storages alike.
 	case !to.Allows(kind.Content):
-		return fmt.Errorf("the other node has no storage %s for disks, so that storage has to name one", disk.Storage())
+		return fmt.Errorf("the other node has no storage %s for disks, so set storage to one that it has", disk.Storage())
 	case (from.Type == "zfspool") != (to.Type == "zfspool"):
 		return fmt.Errorf("PVE copies from ZFS only to ZFS, and %s is %s", to.Storage, to.Type)
 	}

@@ -140,7 +140,7 @@ func (a *vmApply) addCloudInitDrive(config *proxmox.GuestConfig, values map[stri
 	}
 	i := slices.IndexFunc(slots, func(slot string) bool { return values[slot] == "" })
 	if i < 0 {
-		return fmt.Errorf("the cloud-init drive finds no free slot among %s: set cloud_init.%s", strings.Join(slots, ", "), driveSlotName)
+		return fmt.Errorf("there is no free slot for the cloud-init drive among %s: set cloud_init.%s", strings.Join(slots, ", "), driveSlotName)
 	}
 	values[slots[i]], err = codec.NewVolume(cmp.Or(place.storage, a.movedDrive.storage, a.storage(config)), "cloudinit")
 	return err
@@ -173,7 +173,7 @@ func (a *vmApply) regenerateImage(ctx context.Context) error {
 	}
 	err := lifecycle.RegenerateCloudInit(ctx, a.Client, a.Guest, nil)
 	if apierrors.IsPermission(err) {
-		framework.AddWarning(a.Diags, "regenerate the cloud-init drive, which keeps what it has until the VM is started anew", err)
+		framework.AddWarning(a.Diags, "regenerate the cloud-init drive, which keeps its old content until the VM's next start", err)
 		return nil
 	}
 	return err

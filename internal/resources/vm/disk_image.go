@@ -70,7 +70,7 @@ func (d *vmDraft) usesOfNew() []framework.Use {
 			continue
 		}
 		storage, _, _ := codec.SplitVolID(image)
-		use := framework.Use{Capability: "vm.import", Action: "make a disk from " + image, Scope: privileges.Scope{"import": {storage}}}
+		use := framework.Use{Capability: "vm.import", Action: "create a disk from " + image, Scope: privileges.Scope{"import": {storage}}}
 		if owner := codec.VolumeOwner(image); owner != 0 {
 			use.Capability, use.Scope = "vm.copy-disk", privileges.Scope{"source": {strconv.Itoa(owner)}}
 		}

@@ -46,7 +46,7 @@ func (a *vmApply) build(ctx context.Context) error {
 func (a *vmApply) vmSpec(ctx context.Context) (lifecycle.VMSpec, error) {
 	node := a.Plan.Text("node")
 	if node == "" {
-		return lifecycle.VMSpec{}, errors.New("a VM without a template needs a node: set it, or the provider's defaults.node")
+		return lifecycle.VMSpec{}, errors.New("a VM without a template needs a node: set node, or the provider's defaults.node")
 	}
 	w, err := a.wanted(&proxmox.GuestConfig{Kind: proxmox.KindVM, Node: node})
 	if err != nil {
@@ -76,8 +76,8 @@ func (a *vmApply) forgoUpgrade(refusal error) bool {
 	if !slices.Contains(apierrors.UnknownParams(refusal), upgradeKey) {
 		return false
 	}
-	a.Diags.AddAttributeWarning(settings.At(cloudInitGroup.Name).AtName("upgrade"), "The node does not know this setting",
-		"All else was written. Cloud-init decides by itself whether it upgrades packages, and this stays a difference until the node is upgraded.")
+	a.Diags.AddAttributeWarning(settings.At(cloudInitGroup.Name).AtName("upgrade"), "The node does not support cloud_init.upgrade",
+		"All other settings were written. Cloud-init decides by itself whether to upgrade packages, and plans show this diff until the node is upgraded.")
 	a.withoutUpgrade = true
 	return true
 }

@@ -30,7 +30,7 @@ func (d *vmDraft) planNew() {
 // checkNew checks what a VM without a template is made of.
 func (d *vmDraft) checkNew(ctx context.Context, c *guests.Checker) {
 	if isLinked(d.Config) {
-		d.Diags.AddAttributeError(settings.At("linked_clone"), "There is no template to clone", "Give template, or leave linked_clone out.")
+		d.Diags.AddAttributeError(settings.At("linked_clone"), "linked_clone needs a template", "Set template, or remove linked_clone.")
 	}
 	c.CheckNodeOfNew(ctx)
 	d.checkCompany(d.Has)
@@ -41,12 +41,12 @@ func (d *vmDraft) checkNew(ctx context.Context, c *guests.Checker) {
 	d.eachVolume(func(_ string, at path.Path, volume map[string]attr.Value) {
 		volumes++
 		if settings.IsNull(volume["storage"]) && d.storage() == "" && !isUnknown(d.Config.Values["storage"]) {
-			d.Diags.AddAttributeError(at, "The new volume needs a storage", "Give storage here or for the whole VM, or the provider's defaults.storage.")
+			d.Diags.AddAttributeError(at, "The new volume needs a storage", "Set storage here or for the whole VM, or the provider's defaults.storage.")
 		}
 	})
 	if !settings.IsNull(d.Config.Values[cloudInitGroup.Name]) && d.storage() == "" && volumes == 0 && settings.IsNull(settings.Fields(d.Config.Values[cloudInitGroup.Name])[driveStorageName]) &&
 		!isUnknown(d.Config.Values["storage"]) && !isUnknown(d.Config.Values["disks"]) {
-		d.Diags.AddAttributeError(settings.At(cloudInitGroup.Name), "The cloud-init drive needs a storage", "Give storage for the VM, or the provider's defaults.storage.")
+		d.Diags.AddAttributeError(settings.At(cloudInitGroup.Name), "The cloud-init drive needs a storage", "Set storage for the VM, or the provider's defaults.storage.")
 	}
 	d.checkSystem()
 }
@@ -88,7 +88,7 @@ func (d *vmDraft) checkSystem() {
 	}
 	const blank = "It has neither a template nor an image, so its disks are blank. Set template, import_from of a disk, or an image in cdrom. "
 	if d.replacesSystem {
-		d.Diags.AddAttributeError(settings.At("template"), "The VM would have no system",
+		d.Diags.AddAttributeError(settings.At("template"), "Cannot replace the VM: the new one would have no system to boot",
 			blank+"The VM that it replaces has a system. To replace that with a blank VM, name a network device in boot_order, or destroy it first.")
 		return
 	}

@@ -19,7 +19,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		return
 	}
 	if f.Gone() {
-		f.Diags.AddWarning(kind.Describe(f.State)+" is gone", f.Lost())
+		f.Diags.AddWarning(kind.Describe(f.State)+" no longer exists", f.Lost())
 		if !leavesSeeds(ctx, f) {
 			resp.State.RemoveResource(ctx)
 			return

@@ -47,4 +47,4 @@ var kind = &guests.Kind{
 }
 
 // birthmark is what a VM without a marker is known by.
-const birthmark = "SMBIOS uuid and creation time"
+const birthmark = "SMBIOS UUID and creation time"

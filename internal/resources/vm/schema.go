@@ -21,19 +21,21 @@ import (
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	attributes := table.Attributes()
 	maps.Copy(attributes, guests.Attributes(guests.Words{
-		Kind: "VM", Made: "made, configured, started and waited for", MadeOn: "the provider's default, else the template's",
-		Moves: "while it runs where that is possible and volumes on unshared storages with it",
+		Kind: "VM", Made: "created, configured, started and waited for", MadeOn: "the provider's `defaults.node`, else the template's node",
+		Moves: "live if possible, together with its local volumes",
 	}))
 	maps.Copy(attributes, placeAttributes())
 	maps.Copy(attributes, reportedAttributes())
 	attributes["seed"], attributes[effectiveName] = seedAttribute(), effectiveAttribute()
 	attributes["timeouts"] = timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true})
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "A virtual machine, cloned from a template, restored from a backup, or made without either, of a disk image or blank disks; grown, configured, seeded with cloud-init and started. " +
-			"What the configuration does not mention is inherited from the template, or is PVE's default, and never a difference; what was configured and no longer is " +
-			"returns to PVE's default. A line in the notes marks the guest: one without it is never changed or deleted. A run that is killed leaves a guest that calls itself " +
-			"unfinished there, which the next apply names with both ways out. Only between the last write and the moment in which the CLI has saved its state " +
-			"can a kill leave a finished guest in no state; the next apply warns of that one by name.",
+		MarkdownDescription: "Manages a QEMU virtual machine.\n\nThe VM is cloned from a template, restored from a backup, " +
+			"or created from disk images or blank disks. The provider then grows its disks, configures it and its cloud-init data, and starts it. " +
+			"Settings that you omit are inherited from the template or take PVE's default, and cause no diff. " +
+			"A setting that you remove from the configuration is reset to PVE's default.\n\n" +
+			"A marker line in the VM's notes proves ownership: a VM without it is never changed or deleted. " +
+			"If Terraform is killed during creation, the next apply reports the incomplete VM, which you can import or destroy. " +
+			"If it is killed after the VM is complete but before the state is saved, the next apply creates another VM and warns about the first.",
 		Version:    guests.SchemaVersion,
 		Attributes: attributes,
 	}
@@ -44,25 +46,29 @@ func placeAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"template": schema.Int64Attribute{
 			Optional: true, Computed: true, Validators: []validator.Int64{int64validator.AtLeast(0)},
-			MarkdownDescription: "The vmid of the template to clone, outside the provider's `vmid_range`. Left out, the VM is made without one: its system comes from " +
-				"`import_from` of a disk, from an image in `cdrom`, or over the network. Changing this destroys and recreates the VM, or with `reinstall` replaces its disks. " +
-				"Not needed once the guest exists; 0 after an import, since PVE does not say what a guest was cloned from.",
+			MarkdownDescription: "The VMID of the template to clone, outside the provider's `vmid_range`. " +
+				"Without it, the system comes from a disk's `import_from`, an image in `cdrom`, or network boot. " + guests.Recreates("VM") + " With `reinstall` it replaces the VM's " +
+				"disks instead. Not needed once the VM exists; 0 after an import, because PVE does not record the source of a clone.",
 		},
 		"restore_from": guests.RestoreFrom(kind.Kind, "`template`"),
 		"linked_clone": schema.BoolAttribute{
 			Optional: true, Computed: true,
-			MarkdownDescription: "Whether the VM is a linked clone: its disks stand on the template's and hold only what differs, so that it is made at once and takes little room. " +
-				"It is on the template's storage, without `storage`, and on the template's node unless that storage is shared. PVE destroys no template that linked clones stand on " +
-				"(thin LVM alone lets it go, and they stay whole). A disk that moves to another storage or format becomes a full copy. `false` unless set. A change makes another guest.",
+			MarkdownDescription: "Whether to create a linked clone instead of a full clone. " +
+				"Its disks store only the differences from the template's, so it is created quickly and uses little space. " +
+				"It stays on the template's storage (omit `storage`), and on the template's node unless that storage is shared. " +
+				"PVE does not destroy a template that has linked clones, except on LVM-thin, where the clones stay intact. " +
+				"A disk that moves to another storage or format becomes a full copy. Defaults to `false`. " + guests.Recreates("VM"),
 		},
 		"storage": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: []validator.String{framework.StorageName()},
-			MarkdownDescription: "The storage to clone to, and to make new disks on: the provider's default, else the template's, or without a template that of the first disk which names one. It is not changed afterwards.",
+			MarkdownDescription: "The storage for the clone and for new disks. " +
+				"Defaults to the provider's `defaults.storage`, else the template's storage or, without a template, that of the first disk that sets one. " +
+				"Changing this does not move existing disks: set a disk's own `storage` for that.",
 		},
 		"power": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: []validator.String{stringvalidator.OneOf(guests.PowerRunning, guests.PowerStopped, guests.PowerPaused)},
-			MarkdownDescription: "`running`, `stopped` or `paused`: acts when the value changes. Left out, the guest is started once when it is made, and then left alone. " +
-				"What it really is shows in `status`.",
+			MarkdownDescription: "The power state: `running`, `stopped` or `paused`. It is applied when the value changes. " +
+				"If omitted, the VM is started once after creation and then left alone. `status` shows the actual state.",
 		},
 	}
 }
@@ -70,12 +76,13 @@ func placeAttributes() map[string]schema.Attribute {
 // reportedAttributes are found out.
 func reportedAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
-		"status": computed.String("`running`, `stopped` or `paused` (which is found out where `power` is `paused`), as the node says; `installing` while `wait_for` waits for cloud-init; " +
-			"`gone` where somebody else destroyed the VM and its `seed` is still to be deleted."),
-		"addresses_stale": computed.Bool("Whether `addresses` are the last known ones, since the agent that should know them does not answer. " +
-			"Addresses are the agent's, matched to the devices by MAC, so that interfaces of the guest's own (of containers and bridges) do not show; " +
-			"loopback, link-local and multicast addresses are left out. Without an agent they are those that cloud-init was given."),
+		"status": computed.String("The state that the node reports: `running`, `stopped` or `paused` (detected only if `power` is `paused`). " +
+			"It is `installing` while `wait_for` waits for cloud-init, and `gone` if the VM was destroyed outside Terraform and its `seed` is not deleted yet."),
+		"addresses_stale": computed.Bool("Whether `addresses` contains the last known values because the guest agent does not respond. " +
+			"The agent's addresses are matched to network devices by MAC address, so interfaces inside the guest, such as container bridges, are omitted, " +
+			"as are loopback, link-local and multicast addresses. Without an agent, the addresses are those configured for cloud-init."),
 		reinstallationName: computed.StringMap("What the planned or the last reinstall does to each disk, by slot: `kept` or `replaced`. Null if the VM was never reinstalled."),
-		"devices":          computed.StringMap("All drives and network devices by slot, as PVE writes them, configured here or not; detached volumes are `unused0` and so on."),
+		"devices": computed.StringMap("All drives and network devices by slot, configured here or not, in PVE's configuration syntax. " +
+			"Detached volumes are `unused0` and so on."),
 	}
 }

@@ -53,18 +53,18 @@ type seedModel struct {
 // seedAttribute is a seed that lives and dies with the guest. It is not in the
 // table: PVE's configuration holds no more of it than the drive.
 func seedAttribute() schema.Attribute {
-	attributes := seeds.Form{OfGuest: true, HostName: "Left out, it is the VM's name."}.Attributes()
+	attributes := seeds.Form{OfGuest: true, HostName: "Defaults to the VM's name."}.Attributes()
 	attributes["slot"] = schema.StringAttribute{
 		Optional: true, Computed: true, Validators: []validator.String{framework.Slot(proxmox.DiskSlots)},
-		MarkdownDescription: "The CD-ROM drive for the image: that of the template's cloud-init drive, which it replaces, or the first free one of " +
-			"`ide2`, `ide0`, `ide1` and `ide3`, unless set.",
+		MarkdownDescription: "The CD-ROM slot for the seed image. Defaults to the slot of the template's cloud-init drive, which it replaces, " +
+			"else the first free one of `ide2`, `ide0`, `ide1` and `ide3`.",
 	}
 	return schema.SingleNestedAttribute{
 		Optional: true, Attributes: attributes,
 		Validators: []validator.Object{objectvalidator.ConflictsWith(path.MatchRoot("cloud_init"))},
-		MarkdownDescription: "The VM's own cloud-init seed (NoCloud): an image that is uploaded before the VM starts, changed with it and deleted with it. " +
-			"It is in place of `cloud_init`, which cannot hold user data. Changed user data run at the VM's next boot, as on a new machine: see `instance_id`. " +
-			"The [guide on seeds](../guides/seeds.md) says more.",
+		MarkdownDescription: "A cloud-init NoCloud seed for this VM: an ISO image that is uploaded before the VM starts, and updated and deleted with it. " +
+			"Use it instead of `cloud_init` to pass your own user data. " +
+			"Changed user data runs at the next boot, as on a new machine; see `instance_id` and the [guide on seeds](../guides/seeds.md).",
 	}
 }
 

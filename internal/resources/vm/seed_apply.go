@@ -44,7 +44,7 @@ func (a *vmApply) placeSeed(ctx context.Context, config *proxmox.GuestConfig) er
 	if wanted.Slot.IsUnknown() {
 		slot := a.seedSlot(config)
 		if slot == "" {
-			return fmt.Errorf("the seed finds no free drive among %s: give it a slot", strings.Join(cloudInitSlots, ", "))
+			return fmt.Errorf("there is no free drive for the seed among %s: set seed.slot", strings.Join(cloudInitSlots, ", "))
 		}
 		wanted.Slot = types.StringValue(slot)
 	}
@@ -53,7 +53,7 @@ func (a *vmApply) placeSeed(ctx context.Context, config *proxmox.GuestConfig) er
 	}
 	made, err := given.Image(seeds.Context{Owner: a.Guest.UID, Scope: a.Guest.UID, HostName: a.Plan.Text("name"), MACs: a.seedMACs(config, given)})
 	if err != nil {
-		return fmt.Errorf("make the seed: %w", err)
+		return fmt.Errorf("build the seed: %w", err)
 	}
 	name := seeds.Name{Storage: wanted.Storage.ValueString(), UID: a.Guest.UID, Digest: made.Digest}
 	wanted.Settle(name, made.InstanceID, made.Size())

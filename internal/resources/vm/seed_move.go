@@ -53,7 +53,7 @@ func (a *vmApply) ejectSeed(ctx context.Context) (map[string]string, error) {
 		return update, nil
 	})
 	if err != nil {
-		err = fmt.Errorf("take the seed out of its drive, to move the VM: %w", err)
+		err = fmt.Errorf("eject the seed to migrate the VM: %w", err)
 	}
 	return ejected, err
 }
@@ -72,5 +72,5 @@ func (a *vmApply) restoreSeed(ctx context.Context, source string, ejected map[st
 		}
 		return update, nil
 	})
-	framework.AddWarning(a.Diags, "put the seed back into its drive after the failed migration; the next apply does", err)
+	framework.AddWarning(a.Diags, "reinsert the seed after the failed migration; the next apply does that", err)
 }

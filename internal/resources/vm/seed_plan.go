@@ -34,7 +34,7 @@ func (d *vmDraft) planGivenSeed(ctx context.Context) {
 		WasGiven: d.seed.Given, Context: c, SameContext: c != nil && given.UsesSecrets() && !d.Differs("name") && !d.MACsChange(),
 	}.Plan(ctx)
 	if err != nil {
-		d.Diags.AddAttributeError(settings.At("seed"), "The seed cannot be made", err.Error())
+		d.Diags.AddAttributeError(settings.At("seed"), "Cannot build the seed", err.Error())
 		return
 	}
 	slot := given.Slot
@@ -78,7 +78,7 @@ func (d *vmDraft) checkSeed(ctx context.Context, c *guests.Checker) {
 	for slot := range given.Interfaces.Elements() {
 		if _, configured := devices[slot]; !configured && macs[slot] == "" {
 			d.Diags.AddAttributeError(settings.At("seed").AtName("interfaces").AtMapKey(slot), "The VM has no network device "+slot,
-				fmt.Sprintf("Configure network.%s, or take it out of the seed.", slot))
+				fmt.Sprintf("Configure network.%s, or remove it from the seed.", slot))
 		}
 	}
 }

@@ -38,13 +38,13 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 	unmoved := note.Node == f.Look.Node && note.CTime != 0
 	switch {
 	case err != nil:
-		framework.AddWarning(f.Diags, "look at the seed "+volid+"; its last known state is kept", err)
+		framework.AddWarning(f.Diags, "read the seed "+volid+"; its last known state is kept", err)
 	case size == 0 && note.Node != "" && note.Node != f.Look.Node:
 		problem = fmt.Sprintf("The VM moved from %s to %s, away from its seed", note.Node, f.Look.Node)
 	case size == 0:
-		problem = "The seed " + volid + " is gone"
+		problem = "The seed " + volid + " was deleted"
 	case size != held.Size.ValueInt64(), unmoved && ctime != note.CTime:
-		problem = "The seed " + volid + " was changed by somebody else"
+		problem = "The seed " + volid + " was changed outside Terraform"
 	case mediumIn(values[held.Slot.ValueString()]) != volid:
 		problem = "The seed " + volid + " is not in its drive any more"
 	}
@@ -57,7 +57,7 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 		}
 		return
 	}
-	f.Diags.AddWarning(problem, "The next apply puts it back.")
+	f.Diags.AddWarning(problem, "The next apply restores it.")
 	// The state forgets the image, which may still be there: it is on the list of
 	// what is to go.
 	lost := seedImage{cmp.Or(note.Node, f.Look.Node), volid}
@@ -83,7 +83,7 @@ func checkDrives(ctx context.Context, f *guests.Refresh, state settings.Document
 			continue // What cannot be told is no reason to warn.
 		}
 		f.Diags.AddAttributeWarning(settings.At("cdrom").AtMapKey(slot), fmt.Sprintf("%s is not on node %s", volid, f.Look.Node),
-			kind.Describe(state)+" names it and cannot start there. It was deleted, or the VM moved away from it: "+
+			kind.Describe(state)+" refers to it and cannot start there. It was deleted, or the VM was migrated: "+
 				"an image on a storage that is not shared has to be on the VM's own node.")
 	}
 }
@@ -215,7 +215,7 @@ func leavesSeeds(ctx context.Context, f *guests.Refresh) bool {
 	for _, each := range left {
 		names = append(names, each.VolID+" on "+each.Node)
 	}
-	f.Diags.AddWarning(kind.Describe(f.State)+" leaves its seed behind",
-		strings.Join(names, "; ")+".\n\nThe VM stays in the state with the status \"gone\" until its seed is deleted, which the next apply does that replaces or destroys it.")
+	f.Diags.AddWarning(kind.Describe(f.State)+" was deleted, but its seed still exists",
+		strings.Join(names, "; ")+".\n\nThe VM stays in the state with the status \"gone\" until an apply replaces or destroys it, which deletes the seed.")
 	return true
 }

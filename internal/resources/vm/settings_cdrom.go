@@ -31,8 +31,8 @@ var imageForm = regexp.MustCompile(`^(none|[A-Za-z][A-Za-z0-9._-]*:iso/[^/,]+\.(
 // not in it.
 var cdromGroup = &settings.Group{
 	Name: "cdrom", Slots: &settings.Slots{Names: proxmox.DiskSlots, Holds: isDrive}, InDevices: true, Uses: []settings.Use{images},
-	Doc: "CD-ROM drives with a medium, by slot (`ide2`, `sata0`, `scsi2` …). The medium is changed while the VM runs; a drive comes and goes with a restart. " +
-		"A drive that PVE made for cloud-init gives way to one configured in its slot, unless `cloud_init` is configured.",
+	Doc: "CD-ROM drives, by slot (`ide2`, `sata0`, `scsi2` …). The image can change while the VM runs; adding or removing a drive needs a reboot. " +
+		"A drive configured in the slot of PVE's cloud-init drive replaces that, unless `cloud_init` is set.",
 	Settings: []settings.Setting{{
 		Name: "volume_id", Source: settings.Required, Place: medium{}, Live: settings.AtOnce,
 		Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(imageForm, "is the volume id of an ISO image, such as local:iso/debian.iso, or none")}},
@@ -66,15 +66,15 @@ func (medium) Properties() []string { return []string{"file"} }
 // checkDrives refuses drives in slots that are something else.
 func (d *vmDraft) checkDrives() {
 	if slot := settings.TextOf(settings.Fields(d.Config.Values["seed"])["slot"]); !settings.IsNull(settings.Entries(d.Config.Values["cdrom"])[slot]) {
-		d.Diags.AddAttributeError(settings.At("seed").AtName("slot"), slot+" is both a drive and the seed's", "Take it out of cdrom, or give the seed another slot.")
+		d.Diags.AddAttributeError(settings.At("seed").AtName("slot"), slot+" is configured for both a CD-ROM drive and the seed", "Remove it from cdrom, or give the seed another slot.")
 	}
 	if seed := d.Config.Values["seed"]; settings.IsKnown(seed) && settings.IsNull(settings.Fields(seed)["slot"]) && !slices.ContainsFunc(cloudInitSlots, d.isUnclaimed) {
-		d.Diags.AddAttributeError(settings.At("seed"), "The seed finds no free drive",
-			"Drives or disks are configured in all of "+strings.Join(cloudInitSlots, ", ")+". Leave one of them free, or give the seed a slot of its own.")
+		d.Diags.AddAttributeError(settings.At("seed"), "There is no free drive for the seed",
+			"Drives or disks are configured in all of "+strings.Join(cloudInitSlots, ", ")+". Leave one of them free, or set seed.slot.")
 	}
 	for _, slot := range d.drives() {
 		if _, isDisk := settings.Entries(d.Config.Values["disks"])[slot]; isDisk {
-			d.Diags.AddAttributeError(d.driveAt(slot), slot+" is a disk", "The slot is configured in disks, too. A drive needs another slot.")
+			d.Diags.AddAttributeError(d.driveAt(slot), "Cannot add a CD-ROM drive: "+slot+" is a disk", "The slot is configured in disks, too. A drive needs another slot.")
 			continue
 		}
 		device, exists := d.diskInState(slot)
@@ -83,7 +83,7 @@ func (d *vmDraft) checkDrives() {
 		case device.IsCloudInit():
 			d.keepCloudInitDrive(slot)
 		case !device.IsCDROM():
-			d.Diags.AddAttributeError(d.driveAt(slot), slot+" is a disk", "The VM has "+slot+"="+device.Text()+". A drive needs another slot.")
+			d.Diags.AddAttributeError(d.driveAt(slot), "Cannot add a CD-ROM drive: "+slot+" is a disk", "The VM has "+slot+"="+device.Text()+". A drive needs another slot.")
 		}
 	}
 }
@@ -100,7 +100,7 @@ func (d *vmDraft) keepCloudInitDrive(slot string) {
 		return
 	}
 	d.Diags.AddAttributeError(d.driveAt(slot), slot+" is the cloud-init drive and cannot be removed",
-		"PVE passes what is configured in cloud_init through it. Give the image another slot, or use seed instead of cloud_init.")
+		"PVE uses it to pass cloud_init to the VM. Give the image another slot, or use seed instead of cloud_init.")
 }
 
 // drives are the slots of configured drives, the seed's included, sorted.
@@ -128,7 +128,7 @@ func (d *vmDraft) checkTemplateDrives(template *proxmox.GuestConfig) {
 			d.keepCloudInitDrive(slot)
 		}
 		if _, isDisk := disks[slot]; isDisk {
-			d.Diags.AddAttributeError(d.driveAt(slot), slot+" is a disk",
+			d.Diags.AddAttributeError(d.driveAt(slot), "Cannot add a CD-ROM drive: "+slot+" is a disk",
 				fmt.Sprintf("In %s it is %s=%s. A drive needs another slot.", origin(template), slot, template.Get(slot)))
 		}
 	}

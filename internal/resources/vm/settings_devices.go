@@ -27,58 +27,57 @@ const (
 
 var networkGroup = &settings.Group{
 	Name: "network", Slots: settings.Numbered("net"), Live: settings.HotplugNetwork, InDevices: true,
-	Doc: "The network devices, by slot (`net0` …). A slot that the template has is that device; any other is a new one. " +
-		"What is not named here stays as it is.",
+	Doc: "The network devices, by slot (`net0` …). A slot that the template has configures that device; any other slot adds one. Slots that are not listed are left unchanged.",
 	Settings: []settings.Setting{
 		{
 			Name: "model", Place: nicModel{}, Live: settings.HotplugNetwork, Absent: types.StringValue(defaultModel),
 			Form: settings.Choice("virtio", "e1000", "e1000e", "e1000-82540em", "e1000-82544gc", "e1000-82545em", "rtl8139", "vmxnet3",
 				"i82551", "i82557b", "i82559er", "ne2k_isa", "ne2k_pci", "pcnet"),
-			Doc: "The emulated model; a new device is `virtio` unless set.",
+			Doc: "The emulated network card model.",
 		},
 		{
 			Name: "mac_address", Place: nicMAC{}, Live: settings.HotplugNetwork, Kept: true, Filled: true,
 			Form: settings.Text{Fold: strings.ToUpper, Validators: []validator.String{framework.MAC()}},
-			Doc:  "The address. PVE gives each new device one.",
+			Doc:  "The MAC address. If omitted, PVE generates one for a new device.",
 		},
 		{
 			Name: "bridge", Place: settings.Prop{Name: "bridge"}, Live: settings.AtOnce, Kept: true,
 			Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
-			Doc:  "The bridge or VNet that the device is attached to; a new device takes the provider's default unless set.",
+			Doc:  "The bridge or VNet to attach the device to. For a new device, defaults to the provider's `defaults.bridge`.",
 		},
 		{
 			Name: "vlan", Place: settings.Prop{Name: "tag"}, Form: guests.VLAN, Live: settings.AtOnce,
-			Doc: "The VLAN that the bridge puts the device into.",
+			Doc: "The VLAN tag of the device's traffic.",
 		},
 		{
 			Name: "trunks", Place: settings.Prop{Name: "trunks"}, Live: settings.AtOnce,
 			Form: settings.TextSet{Spelling: settings.SemicolonList, Validators: []validator.Set{setvalidator.ValueStringsAre(
 				stringvalidator.RegexMatches(regexp.MustCompile(`^\d+(-\d+)?$`), "is a VLAN or a range such as 20-29"))}},
-			Doc: "The VLANs that reach the guest with their tags, such as `[\"10\", \"20-29\"]`.",
+			Doc: "The VLAN trunks that are passed to the guest tagged, such as `[\"10\", \"20-29\"]`.",
 		},
 		{
 			Name: "firewall", Place: settings.Prop{Name: "firewall"}, Live: settings.AtOnce, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			Doc: "Whether PVE's firewall filters the device. PVE's default is `false`.",
+			Doc: "Whether PVE's firewall filters the device's traffic.",
 		},
 		{
 			Name: "link_down", Place: settings.Prop{Name: "link_down"}, Live: settings.AtOnce, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			Doc: "Whether the cable is pulled. PVE's default is `false`.",
+			Doc: "Whether the link is disconnected, as if the cable were unplugged.",
 		},
 		{
 			Name: "rate_mbps", Place: settings.Prop{Name: "rate"}, Form: settings.Number{}, Live: settings.AtOnce,
-			Doc: "How much the device may carry, in MB/s.",
+			Doc: "The rate limit in MB/s.",
 		},
 		{
 			Name: "mtu", Place: settings.Prop{Name: "mtu"}, Form: settings.Integer{Least: 1, Most: 65520}, Live: settings.HotplugNetwork,
-			Doc: "The MTU that the guest sees, `virtio` only; 1 is the bridge's.",
+			Doc: "The MTU; `virtio` only. 1 inherits the bridge's MTU.",
 		},
 		{
 			Name: "queues", Place: settings.Prop{Name: "queues"}, Form: settings.Integer{Most: 64}, Live: settings.HotplugNetwork,
-			Doc: "How many queues the device has, for several processors.",
+			Doc: "The number of packet queues (multiqueue).",
 		},
 		{
 			Name: "host_tunnel", Place: settings.Prop{Name: "host-tunnel"}, Form: settings.Boolean{}, Live: settings.Unnoticed, Since: "9.2",
-			Doc: "Whether the node does the segmentation of UDP tunnels, `virtio` only. Left out, the machine's version decides.",
+			Doc: "Whether to offload UDP tunnel segmentation to the node; `virtio` only. If omitted, the machine version decides.",
 		},
 		guests.DeprecatedAddresses("ipv4"), guests.DeprecatedAddresses("ipv6"),
 	},
@@ -86,27 +85,27 @@ var networkGroup = &settings.Group{
 
 var cloudInitGroup = &settings.Group{
 	Name: "cloud_init", Presence: true, InDevices: true, // Its drive is.
-	Doc: "What cloud-init sets up in the guest. PVE passes it in a drive, which is added where the template has none. " +
-		"A change makes a running VM's drive anew, and its system reads it when it boots the next time: nothing is restarted or replaced. " +
-		"What a guest has of its template shows in the data source `proxmox_vm`.",
+	Doc: "PVE's built-in cloud-init settings. A cloud-init drive is added if the template has none. " +
+		"A change regenerates the drive and takes effect at the next boot; it does not reboot or replace the VM. " +
+		"The data source `proxmox_vm` shows the values inherited from the template.",
 	Settings: []settings.Setting{
 		{
 			Name: "user", Live: settings.AtOnce, Key: "ciuser", Place: settings.Whole{},
 			Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
-			Doc:  "The user that is set up instead of the image's default one.",
+			Doc:  "The user to create instead of the image's default user.",
 		},
 		{
 			Name: "ssh_keys", Live: settings.AtOnce, Key: "sshkeys", Place: settings.Whole{},
 			Form: settings.TextList{Spelling: settings.KeyList, Validators: []validator.List{listvalidator.ValueStringsAre(framework.SSHKeys())}},
-			Doc:  "The user's public SSH keys. A text may hold several, one a line, with blank lines and comments between them.",
+			Doc:  "The user's public SSH keys. An element may contain several, one per line, with blank lines and comments between them.",
 		},
 		{
 			Name: "upgrade", Live: settings.AtOnce, Key: "ciupgrade", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true),
-			Doc: "Whether all packages are upgraded at the first boot. PVE's default is `true`.",
+			Doc: "Whether all packages are upgraded at the first boot.",
 		},
 		{
 			Name: "type", Live: settings.AtOnce, Key: "citype", Place: settings.Whole{}, Form: settings.Choice("nocloud", "configdrive2", "opennebula"),
-			Doc: "The form of the drive's content. Left out, PVE decides by `os_type`: `configdrive2` for Windows, else `nocloud`.",
+			Doc: "The cloud-init data format. If omitted, PVE decides by `os_type`: `configdrive2` for Windows, else `nocloud`.",
 		},
 		{
 			Name: driveSlotName, Source: settings.Local, Form: settings.Text{Validators: []validator.String{framework.Slot(proxmox.DiskSlots)}},
@@ -120,7 +119,7 @@ var cloudInitGroup = &settings.Group{
 		{
 			Name: "password_wo", Live: settings.AtOnce, Source: settings.Secret,
 			Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
-			Doc:  "The user's password, write-only: it is in no state and no plan. It is set when the VM is made and when `password_wo_version` changes.",
+			Doc:  "The user's password. Write-only: it is never stored in the state or plan. It is set when the VM is created and when `password_wo_version` changes.",
 		},
 		{
 			Name: "password_wo_version", Source: settings.Local, Form: settings.Integer{}, Imported: types.Int64Value(0),
@@ -130,18 +129,18 @@ var cloudInitGroup = &settings.Group{
 	Groups: []*settings.Group{
 		{
 			Name: "custom",
-			Doc: "Snippets that take the place of what PVE makes itself, such as `local:snippets/user.yaml`. They have to be on the VM's node: " +
-				"PVE's API takes no uploads of snippets. `seed` needs none.",
+			Doc: "Custom snippets (`cicustom`) that replace the files that PVE generates, such as `local:snippets/user.yaml`. " +
+				"They must already be on the VM's node, because PVE's API cannot upload snippets. `seed` works without them.",
 			Settings: []settings.Setting{
-				snippetSetting("user", "The user data, with which `user`, `password_wo` and `ssh_keys` do nothing."),
-				snippetSetting("network", "The network configuration, with which `interfaces` and `dns` do nothing."),
-				snippetSetting("vendor", "The vendor data."),
-				snippetSetting("meta", "The meta data."),
+				snippetSetting("user", "The user data snippet. It overrides `user`, `password_wo` and `ssh_keys`."),
+				snippetSetting("network", "The network configuration snippet. It overrides `interfaces` and `dns`."),
+				snippetSetting("vendor", "The vendor data snippet."),
+				snippetSetting("meta", "The metadata snippet."),
 			},
 		},
 		{
 			Name: "dns",
-			Doc:  "The resolver. PVE takes the node's own where nothing is set.",
+			Doc:  "The DNS settings. If none are set, PVE uses the node's.",
 			Settings: []settings.Setting{
 				{
 					Name: "servers", Live: settings.AtOnce, Key: "nameserver", Place: settings.Whole{},
@@ -157,7 +156,7 @@ var cloudInitGroup = &settings.Group{
 		},
 		{
 			Name: "interfaces", Slots: interfaceSlots,
-			Doc: "The addresses, by network device (`net0` …).",
+			Doc: "The IP configuration, by network device (`net0` …).",
 			Groups: guests.AddressGroups(
 				guests.Methods{Names: []string{methodDHCP}, Doc: "or `dhcp`."},
 				guests.Methods{Names: []string{methodDHCP, methodAuto}, Doc: "`dhcp`, or `auto` (SLAAC)."},

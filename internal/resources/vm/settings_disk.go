@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/framework/guests"
 	"terraform-provider-proxmox/internal/framework/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -18,87 +19,88 @@ var diskSource = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]*:(import/[^,]+\.(qc
 
 var disksGroup = &settings.Group{
 	Name: "disks", Slots: &settings.Slots{Names: proxmox.DiskSlots, Holds: isDisk}, Live: settings.HotplugDisk, InDevices: true, Volume: isDisk,
-	Doc: "The disks, by slot (`scsi0`, `virtio0`, `sata0`, `ide0` …). A slot that the template has is that disk, grown to `size_gib`; " +
-		"any other is a new disk, empty or a copy of an image. What is not named here stays as it is.",
+	Doc: "The disks, by slot (`scsi0`, `virtio0`, `sata0`, `ide0` …). " +
+		"A slot that the template has configures that disk and grows it to `size_gib`; any other slot adds a disk, empty or imported from an image. " +
+		"Slots that are not listed are left unchanged.",
 	Settings: []settings.Setting{
 		{
 			Name: "size_gib", Source: settings.Structural, Place: volumeSize{settings.Prop{Name: "size"}}, Live: settings.AtOnce,
 			Form: settings.Gib{Validators: []validator.Float64{float64validator.AtLeast(1.0 / 1024), settings.WholeMiB{}}},
-			Doc:  "The size in GiB, whole MiB. A disk only grows: a smaller size is refused in the plan.",
+			Doc:  "The size in GiB; a fraction must be a whole number of MiB. A disk can only grow: the plan rejects a smaller size.",
 		},
 		volumeStorageSetting, removalSetting, heldSetting,
 		{
 			Name: "import_from", Source: settings.Local, Kept: true,
 			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(diskSource, "is the volume id of a disk image, such as local:import/debian.qcow2")}},
-			Doc: "The image that a new disk is a copy of: a volume of the content `import`, such as `local:import/debian.qcow2`, or the disk of a stopped VM on the same node. " +
-				"The disk is grown to `size_gib`, or has the image's size. Changing this destroys and recreates the VM, or with `reinstall` replaces its disks. " +
-				"It is not needed once the disk exists, and null after an import, since PVE does not say what a disk was made from.",
+			Doc: "The image to import as a new disk: a volume of content type `import`, such as `local:import/debian.qcow2`, " +
+				"or the disk of a stopped VM on the same node. The disk is grown to `size_gib`, or keeps the image's size. " + guests.Recreates("VM") + " With `reinstall` it replaces the VM's " +
+				"disks instead. Not needed once the disk exists; null after an import, because PVE does not record the source of a disk.",
 		},
 		{
 			Name: "attach", Source: settings.Local,
 			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]*:[^,]+$`), "is the volume id of a disk, such as local-lvm:vm-20007-disk-1")}},
-			Doc: "An unused volume of the VM's, such as `local-lvm:vm-20007-disk-1`, that a new slot gets instead of an empty disk; `devices` shows them as `unused0` and so on. " +
-				"Once it is attached the disk can be grown and moved, and this says nothing any more.",
+			Doc: "An unused volume of this VM to attach in a new slot instead of an empty disk, such as `local-lvm:vm-20007-disk-1`. " +
+				"`devices` lists them as `unused0` and so on. Once attached, the disk can be grown and moved, and this attribute has no further effect.",
 		},
 		{
 			Name: "host_device", Source: settings.Structural, Place: hostDevice{settings.Prop{Name: "file", Bare: true}}, Root: isHostDevice, Live: settings.HotplugDisk,
 			Form: settings.Text{Stored: settings.OneLine | settings.ASCII, Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^/dev/[^,=\s]+$`), "is a block device, such as /dev/disk/by-id/ata-…")}},
-			Doc: "A block device of the node that a new slot gets instead of a volume, such as `/dev/disk/by-id/ata-…`. PVE does not check whether anything else uses it. " +
-				"Its data stay when the disk is removed or the VM destroyed. The VM cannot move to another node unless the disk is `shared`.",
+			Doc: "A block device of the node to pass through in a new slot, such as `/dev/disk/by-id/ata-…`. PVE does not check whether anything else uses it. " +
+				"Its data is kept when the disk is removed or the VM is destroyed. The VM cannot migrate unless the disk is `shared`.",
 		},
 		formatSetting,
 		{
 			Name: "cache", Place: settings.Prop{Name: "cache"}, Absent: types.StringValue("none"),
 			Form: settings.Choice("none", "writethrough", "writeback", "unsafe", "directsync"),
-			Doc:  "The cache mode: `none`, `writethrough`, `writeback`, `directsync` or `unsafe`. PVE's default is `none`.",
+			Doc:  "The cache mode: `none`, `writethrough`, `writeback`, `directsync` or `unsafe`.",
 		},
 		{
 			Name: "aio", Place: settings.Prop{Name: "aio"}, Form: settings.Choice("native", "threads", "io_uring"),
-			Doc: "How the node reads and writes: `io_uring`, `native` or `threads`. Left out, PVE decides by the storage.",
+			Doc: "The asynchronous I/O mode: `io_uring`, `native` or `threads`. If omitted, PVE decides by the storage.",
 		},
 		{
 			Name: "discard", Place: settings.Prop{Name: "discard"}, Form: settings.Boolean{On: "on", Off: "ignore"}, Absent: types.BoolValue(false),
-			Doc: "Whether the guest's discards reach the storage. PVE's default is `false`.",
+			Doc: "Whether to pass the guest's discard (TRIM) requests to the storage.",
 		},
 		{
 			Name: "detect_zeroes", Place: settings.Prop{Name: "detect_zeroes"}, Form: settings.Boolean{}, Live: settings.Unnoticed,
-			Doc: "Whether writes of nothing but zeroes are turned into discards. Left out, they are where `discard` is on.",
+			Doc: "Whether to detect writes of zeroes and turn them into discards. If omitted, this follows `discard`.",
 		},
 		{
 			Name: "ssd", Place: settings.Prop{Name: "ssd"}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Buses: []string{"scsi", "sata", "ide"},
-			Doc: "Whether the guest sees an SSD; not for `virtio`. PVE's default is `false`.",
+			Doc: "Whether to enable SSD emulation; not for `virtio`.",
 		},
 		{
 			Name: "iothread", Place: settings.Prop{Name: "iothread"}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Buses: []string{"scsi", "virtio"},
-			Doc: "Whether the disk has a thread of its own; `scsi` (with the controller `virtio-scsi-single`) and `virtio` only. PVE's default is `false`.",
+			Doc: "Whether the disk has its own I/O thread; `scsi` (with the controller `virtio-scsi-single`) and `virtio` only.",
 		},
 		{
 			Name: "queues", Place: settings.Prop{Name: "queues"}, Form: settings.Integer{Least: 2}, Buses: []string{"scsi"},
-			Doc: "How many queues the disk has; `scsi` only.",
+			Doc: "The number of queues; `scsi` only.",
 		},
 		{
 			Name: "read_only", Place: settings.Prop{Name: "ro"}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Buses: []string{"scsi", "virtio"},
-			Doc: "Whether the guest may only read; `scsi` and `virtio` only. PVE's default is `false`.",
+			Doc: "Whether the disk is read-only; `scsi` and `virtio` only.",
 		},
 		{
 			Name: "scsi_block", Place: settings.Prop{Name: "scsiblock"}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Buses: []string{"scsi"}, Live: settings.Unnoticed,
-			Doc: "Whether the guest's SCSI commands reach a block device of the node as they are; `scsi` only. PVE's default is `false`.",
+			Doc: "Whether to pass SCSI commands through to a host block device; `scsi` only.",
 		},
 		{
 			Name: "snapshot", Place: settings.Prop{Name: "snapshot"}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Live: settings.Unnoticed,
-			Doc: "Whether QEMU forgets what the guest has written when the VM stops. PVE's default is `false`.",
+			Doc: "Whether to use QEMU's snapshot mode, which discards the guest's writes when the VM stops.",
 		},
 		{
 			Name: "backup", Place: settings.Prop{Name: "backup"}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Live: settings.AtOnce,
-			Doc: "Whether backups include the disk. PVE's default is `true`.",
+			Doc: "Whether backups include the disk.",
 		},
 		{
 			Name: "replicate", Place: settings.Prop{Name: "replicate"}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Live: settings.AtOnce,
-			Doc: "Whether replication jobs include the disk. PVE's default is `true`.",
+			Doc: "Whether replication jobs include the disk.",
 		},
 		{
 			Name: "shared", Place: settings.Prop{Name: "shared"}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Live: settings.AtOnce,
-			Doc: "Whether PVE takes the volume to be on every node, though its storage does not say so. PVE's default is `false`.",
+			Doc: "Whether to mark a volume on local storage as available on every node.",
 		},
 		{
 			Name: "serial", Place: settings.Prop{Name: "serial"}, Live: settings.Unnoticed,
@@ -108,7 +110,7 @@ var disksGroup = &settings.Group{
 		{
 			Name: "wwn", Place: settings.Prop{Name: "wwn"}, Buses: []string{"scsi", "sata", "ide"}, Live: settings.Unnoticed,
 			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^0x[0-9a-fA-F]{16}$`), "is 0x and 16 hexadecimal digits")}},
-			Doc:  "The worldwide name that the guest sees, such as `0x5000c50015ea71aa`; not for `virtio`.",
+			Doc:  "The World Wide Name (WWN) that the guest sees, such as `0x5000c50015ea71aa`; not for `virtio`.",
 		},
 		{
 			Name: "model", Place: settings.Prop{Name: "model"}, Buses: []string{"ide"}, Live: settings.Unnoticed,
@@ -117,21 +119,21 @@ var disksGroup = &settings.Group{
 		},
 		{
 			Name: "vendor", Place: settings.Prop{Name: "vendor"}, Buses: []string{"scsi"},
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z0-9_ -]{1,8}$`), "has at most 8 letters, digits, blanks, - and _")}},
+			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z0-9_ -]{1,8}$`), "has at most 8 letters, digits, spaces, - and _")}},
 			Doc:  "The vendor that the guest sees; `scsi` only.",
 		},
 		{
 			Name: "product", Place: settings.Prop{Name: "product"}, Buses: []string{"scsi"},
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z0-9_ -]{1,16}$`), "has at most 16 letters, digits, blanks, - and _")}},
+			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z0-9_ -]{1,16}$`), "has at most 16 letters, digits, spaces, - and _")}},
 			Doc:  "The product that the guest sees; `scsi` only.",
 		},
 		{
 			Name: "read_error", Place: settings.Prop{Name: "rerror"}, Form: settings.Choice("ignore", "report", "stop"), Live: settings.Unnoticed,
-			Doc: "What happens when the node cannot read: `report` it to the guest, `ignore` it or `stop` the VM.",
+			Doc: "The action on a read error: `report` it to the guest, `ignore` it or `stop` the VM.",
 		},
 		{
 			Name: "write_error", Place: settings.Prop{Name: "werror"}, Form: settings.Choice("enospc", "ignore", "report", "stop"), Live: settings.Unnoticed,
-			Doc: "What happens when the node cannot write: `enospc` stops the VM where the storage is full and reports the rest, `report`, `ignore` or `stop`.",
+			Doc: "The action on a write error: `report`, `ignore`, `stop`, or `enospc`, which stops the VM if the storage is full and reports other errors.",
 		},
 	},
 	Groups: []*settings.Group{limitsGroup},
@@ -148,26 +150,25 @@ func isDisk(value string) bool {
 // separate bounds of reads and writes, and a burst needs what it exceeds.
 var limitsGroup = &settings.Group{
 	Name: "limits",
-	Doc: "Bounds of the disk's bandwidth (MB/s) and operations (per second): in all, or of reads and writes apart. " +
-		"A `_max` is how far a burst may go, its `_max_seconds` for how long.",
+	Doc:  "Limits on the disk's bandwidth (MB/s) and IOPS, either combined or separate for reads and writes. `_max` is the burst limit, and `_max_seconds` the burst length.",
 	Settings: []settings.Setting{
-		bandwidthSetting("mbps", "mbps", "In all, in MB/s."),
-		bandwidthSetting("mbps_max", "mbps_max", "A burst in all, in MB/s; needs `mbps`."),
+		bandwidthSetting("mbps", "mbps", "The combined read and write limit in MB/s."),
+		bandwidthSetting("mbps_max", "mbps_max", "The combined burst limit in MB/s; requires `mbps`."),
 		burstSetting("mbps_max_seconds", "bps_max_length", "mbps_max"),
-		bandwidthSetting("mbps_read", "mbps_rd", "Reads, in MB/s."),
-		bandwidthSetting("mbps_read_max", "mbps_rd_max", "A burst of reads, in MB/s; needs `mbps_read`."),
+		bandwidthSetting("mbps_read", "mbps_rd", "The read limit in MB/s."),
+		bandwidthSetting("mbps_read_max", "mbps_rd_max", "The read burst limit in MB/s; requires `mbps_read`."),
 		burstSetting("mbps_read_max_seconds", "bps_rd_max_length", "mbps_read_max"),
-		bandwidthSetting("mbps_write", "mbps_wr", "Writes, in MB/s."),
-		bandwidthSetting("mbps_write_max", "mbps_wr_max", "A burst of writes, in MB/s; needs `mbps_write`."),
+		bandwidthSetting("mbps_write", "mbps_wr", "The write limit in MB/s."),
+		bandwidthSetting("mbps_write_max", "mbps_wr_max", "The write burst limit in MB/s; requires `mbps_write`."),
 		burstSetting("mbps_write_max_seconds", "bps_wr_max_length", "mbps_write_max"),
-		operationsSetting("iops", "iops", "Operations in all, per second."),
-		operationsSetting("iops_max", "iops_max", "A burst of operations in all, per second; needs `iops`."),
+		operationsSetting("iops", "iops", "The combined read and write limit in operations per second."),
+		operationsSetting("iops_max", "iops_max", "The combined burst limit in operations per second; requires `iops`."),
 		burstSetting("iops_max_seconds", "iops_max_length", "iops_max"),
-		operationsSetting("iops_read", "iops_rd", "Reads, per second."),
-		operationsSetting("iops_read_max", "iops_rd_max", "A burst of reads, per second; needs `iops_read`."),
+		operationsSetting("iops_read", "iops_rd", "The read limit in operations per second."),
+		operationsSetting("iops_read_max", "iops_rd_max", "The read burst limit in operations per second; requires `iops_read`."),
 		burstSetting("iops_read_max_seconds", "iops_rd_max_length", "iops_read_max"),
-		operationsSetting("iops_write", "iops_wr", "Writes, per second."),
-		operationsSetting("iops_write_max", "iops_wr_max", "A burst of writes, per second; needs `iops_write`."),
+		operationsSetting("iops_write", "iops_wr", "The write limit in operations per second."),
+		operationsSetting("iops_write_max", "iops_wr_max", "The write burst limit in operations per second; requires `iops_write`."),
 		burstSetting("iops_write_max_seconds", "iops_wr_max_length", "iops_write_max"),
 	},
 }
@@ -183,6 +184,6 @@ func operationsSetting(name, property, doc string) settings.Setting {
 func burstSetting(name, property, of string) settings.Setting {
 	return settings.Setting{
 		Name: name, Place: settings.Prop{Name: property}, Form: settings.Integer{Least: 1}, Live: settings.AtOnce,
-		Doc: "How long a burst may last, in seconds; needs `" + of + "`.",
+		Doc: "The maximum burst length in seconds; requires `" + of + "`.",
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 var parallelGroup = &settings.Group{
 	Name: "parallel", Slots: settings.Numbered("parallel"), InDevices: true,
-	Doc: "The node's parallel ports that the VM has, by slot (`parallel0` to `parallel2`). What is not named here stays as it is.",
+	Doc: "Parallel ports of the node to pass through, by slot (`parallel0` to `parallel2`). Slots that are not listed are left unchanged.",
 	Settings: []settings.Setting{{
 		Name: "device", Source: settings.Required, Place: settings.Whole{}, Root: settings.Always,
 		Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^(/dev/parport\d+|/dev/usb/lp\d+)$`), "is a device such as /dev/parport0")}},
@@ -34,39 +34,39 @@ var sharedMemoryGroup = &settings.Group{
 		{
 			Name: "name", Key: "ivshmem", Place: settings.Prop{Name: "name"}, Root: settings.Always,
 			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[a-zA-Z0-9-]+$`), "has letters, digits and -")}},
-			Doc:  "The name of its file, which PVE puts `pve-shm-` before. Left out, it is the vmid.",
+			Doc:  "The name of its file, which PVE prefixes with `pve-shm-`. Defaults to the VMID.",
 		},
 	},
 }
 
 var spiceGroup = &settings.Group{
 	Name: "spice_enhancements",
-	Doc:  "What the SPICE console can do beside showing the display.",
+	Doc:  "SPICE enhancements.",
 	Settings: []settings.Setting{
 		{
 			Name: "folder_sharing", Key: "spice_enhancements", Place: settings.Prop{Name: "foldersharing"}, Root: settings.Always, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			Doc: "Whether the console's machine may share folders. PVE's default is `false`.",
+			Doc: "Whether to enable SPICE folder sharing.",
 		},
 		{
 			Name: "video_streaming", Key: "spice_enhancements", Place: settings.Prop{Name: "videostreaming"}, Root: settings.Always,
 			Form: settings.Choice("off", "all", "filter"), Absent: types.StringValue("off"),
-			Doc: "Which parts of the display are compressed as video: `all`, those that look like one (`filter`) or none (`off`). PVE's default is `off`.",
+			Doc: "SPICE video streaming, which compresses screen areas as video: `all`, only those that look like video (`filter`), or `off`.",
 		},
 	},
 }
 
 var sevGroup = &settings.Group{
 	Name: "amd_sev", Device: "amd-sev",
-	Doc: "Memory encryption by AMD processors.",
+	Doc: "AMD SEV memory encryption.",
 	Settings: []settings.Setting{
 		{
 			Name: "type", Source: settings.Required, Key: "amd-sev", Place: settings.Prop{Name: "type", Bare: true, Alone: true}, Root: settings.Always, Form: settings.Choice("std", "es", "snp"),
 			Doc: "The technology: `std` (SEV), `es` (SEV-ES) or `snp` (SEV-SNP).",
 		},
-		sevSetting("no_debug", "no-debug", false, "Whether debugging of the guest is forbidden. PVE's default is `false`."),
-		sevSetting("no_key_sharing", "no-key-sharing", false, "Whether other guests may not share its key. PVE's default is `false`."),
-		sevSetting("allow_smt", "allow-smt", true, "Whether the node may run several threads a core. Only `snp` knows it. PVE's default is `true`."),
-		sevSetting("kernel_hashes", "kernel-hashes", false, "Whether hashes of the kernel are measured. PVE's default is `false`."),
+		sevSetting("no_debug", "no-debug", false, "Whether debugging of the guest is forbidden."),
+		sevSetting("no_key_sharing", "no-key-sharing", false, "Whether to forbid sharing the encryption key with other guests."),
+		sevSetting("allow_smt", "allow-smt", true, "Whether to allow simultaneous multithreading (SMT) on the node; `snp` only."),
+		sevSetting("kernel_hashes", "kernel-hashes", false, "Whether to add kernel hashes to the measured launch."),
 	},
 }
 
@@ -78,7 +78,7 @@ func sevSetting(name, property string, absent bool, doc string) settings.Setting
 
 var tdxGroup = &settings.Group{
 	Name: "intel_tdx", Device: "intel-tdx",
-	Doc: "Memory encryption by Intel processors (TDX).",
+	Doc: "Intel TDX memory encryption.",
 	Settings: []settings.Setting{
 		{
 			Name: "type", Source: settings.Required, Key: "intel-tdx", Place: settings.Prop{Name: "type", Bare: true, Alone: true}, Root: settings.Always, Form: settings.Choice("tdx"), Since: "9.1",
@@ -86,15 +86,15 @@ var tdxGroup = &settings.Group{
 		},
 		{
 			Name: "attestation", Source: settings.Required, Key: "intel-tdx", Place: settings.Prop{Name: "attestation"}, Root: settings.Always, Form: settings.Boolean{}, Since: "9.1",
-			Doc: "Whether the guest can prove to others what it is, through a service of the node.",
+			Doc: "Whether to enable remote attestation, through the node's quote generation service.",
 		},
 		{
 			Name: "vsock_cid", Key: "intel-tdx", Place: settings.Prop{Name: "vsock-cid"}, Root: settings.Always, Form: settings.Integer{Least: 2}, Absent: types.Int64Value(2), Since: "9.1",
-			Doc: "The address of that service. PVE's default is 2.",
+			Doc: "The vsock CID of the quote generation service.",
 		},
 		{
 			Name: "vsock_port", Key: "intel-tdx", Place: settings.Prop{Name: "vsock-port"}, Root: settings.Always, Form: settings.Integer{}, Absent: types.Int64Value(4050), Since: "9.1",
-			Doc: "The port of that service. PVE's default is 4050.",
+			Doc: "The vsock port of the quote generation service.",
 		},
 	},
 }

@@ -85,7 +85,7 @@ func (r *Template) Read(ctx context.Context, req resource.ReadRequest, resp *res
 
 	switch problem := look.Err(guest); {
 	case look.Standing.Lost():
-		diags.AddWarning(templateKind.Describe(state)+" is gone", problem.Error())
+		diags.AddWarning(templateKind.Describe(state)+" no longer exists", problem.Error())
 		resp.State.RemoveResource(ctx)
 		return
 	case !look.Standing.Owned():
@@ -93,7 +93,7 @@ func (r *Template) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		return
 	}
 	if look.Standing == proxmox.Ours && !look.Config.Template() {
-		diags.AddWarning(templateKind.Describe(state)+" is no template any more", "Somebody has turned it into a machine. It is kept in the state, and not destroyed.")
+		diags.AddWarning(templateKind.Describe(state)+" is no longer a template", "It was converted to a VM outside Terraform. It is kept in the state, and not destroyed.")
 	}
 	reader := &settings.Reader{Values: guests.Wanted(look.Config), Purpose: settings.Refreshing}
 	if settings.IsNull(state.Values["name"]) {
@@ -172,7 +172,8 @@ func (r *Template) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	look, err := d.Client.Inspect(ctx, templateKind.GuestOf(ctx, d.State, req.Private, d.Diags))
 	framework.AddError(d.Diags, "read "+templateKind.Describe(d.State), err)
 	if look.Standing == proxmox.Ours && !look.Config.Template() {
-		d.Diags.AddError(templateKind.Describe(d.State)+" is no template any more", "Somebody has turned it into a machine, which is left alone. Take it out of the state with `terraform state rm`.")
+		d.Diags.AddError(templateKind.Describe(d.State)+" is no longer a template", "It was converted to a VM outside Terraform, and is left unchanged. "+
+			"Remove it from the state with `terraform state rm`.")
 	}
 	// Its clones follow a replacement only if that has another id.
 	d.Client.IDs.Retire(d.State.Integer("vmid"))
@@ -185,7 +186,7 @@ func (r *Template) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 // state.
 func (r *Template) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	if strings.HasPrefix(req.ID, "adopt:") {
-		resp.Diagnostics.AddError("A template is not adopted", "One that was not made here can be cloned as it is: name its vmid as template of the VMs.")
+		resp.Diagnostics.AddError("Cannot adopt an unmanaged template", "A template that this provider did not create can be cloned as it is: set template of the VMs to its VMID.")
 		return
 	}
 	r.Import(ctx, req, resp)

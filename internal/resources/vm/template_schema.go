@@ -44,35 +44,35 @@ var templateKind = &guests.Kind{
 func (r *Template) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	attributes := templateTable.Attributes()
 	disks := attributes["disks"].(schema.MapNestedAttribute)
-	disks.MarkdownDescription = "The disks, by slot (`scsi0`, `virtio0`, `sata0`, `ide0` …): copies of images (`import_from`), grown to `size_gib`, or empty ones. " +
-		"Options such as `ssd` change in place; another image, size, storage or format makes another template."
+	disks.MarkdownDescription = "The disks, by slot (`scsi0`, `virtio0`, `sata0`, `ide0` …): imported from images (`import_from`) and grown to `size_gib`, " +
+		"or empty. Options such as `ssd` are updated in place. Changing a disk's image, size, storage or format destroys and recreates the template."
 	attributes["disks"] = disks
 	maps.Copy(attributes, map[string]schema.Attribute{
 		"vmid": schema.Int64Attribute{
 			Optional: true, Computed: true, Validators: []validator.Int64{framework.VMID()},
-			MarkdownDescription: "The template's id, inside the provider's `template_range`; the next free one unless set. A change makes another template.",
+			MarkdownDescription: "The template's VMID, inside the provider's `template_range`. Defaults to the next free one. " + guests.Recreates("template"),
 		},
 		"node": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: []validator.String{framework.NodeName()},
-			MarkdownDescription: "The node to make the template on: the provider's default unless set. A change makes another template.",
+			MarkdownDescription: "The node to create the template on. Defaults to the provider's `defaults.node`. " + guests.Recreates("template"),
 		},
 		"storage": schema.StringAttribute{
 			Optional: true, Validators: []validator.String{framework.StorageName()},
-			MarkdownDescription: "The storage to make its volumes on where they name none: the provider's default unless set. A change makes another template.",
+			MarkdownDescription: "The storage for volumes that set none. Defaults to the provider's `defaults.storage`. " + guests.Recreates("template"),
 		},
 		"pool": schema.StringAttribute{
 			Optional: true, Validators: []validator.String{framework.PoolName()},
-			MarkdownDescription: "The pool to make the template in; the provider's default unless set. A change makes another template.",
+			MarkdownDescription: "The pool to create the template in. Defaults to the provider's `defaults.pool`. " + guests.Recreates("template"),
 		},
-		"uid":                computed.String("The random id in the template's marker, by which it is recognised."),
-		"provisioned":        computed.Bool("Whether the template was finished. While it is `false`, the next apply finishes it."),
-		settings.AppliedName: computed.String("The settings that were applied from the configuration, which return to PVE's default once they are no longer configured."),
+		"uid":                computed.String("The random id in the template's marker, the line in its notes that proves that this resource owns it."),
+		"provisioned":        computed.Bool("Whether the template is complete. While this is `false`, the next apply resumes the work."),
+		settings.AppliedName: computed.String("Internal bookkeeping: the settings last applied from the configuration, which are reset to PVE's default when removed from it."),
 		"timeouts":           timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true}),
 	})
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "A VM template, made from images, that `proxmox_vm` clones. It has the settings of a VM, which its clones inherit. " +
-			"Settings change in place and hold for clones that are made afterwards; another image or disk makes another template, under another id. " +
-			"It carries a marker as VMs do, and one without it is never changed or deleted. Proxmox VE destroys no template whose disks linked clones stand on.",
+		MarkdownDescription: "Manages a VM template, built from disk images, for `proxmox_vm` to clone.\n\nIt has the settings of a VM, which its clones inherit. " +
+			"Settings are updated in place and apply to later clones. Changing an image or a disk destroys the template and recreates it under another VMID. " +
+			"Like a VM it has a marker in its notes, and is never changed or deleted without it. Proxmox VE does not destroy a template whose disks are used by linked clones.",
 		Attributes: attributes,
 	}
 }

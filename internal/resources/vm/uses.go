@@ -15,12 +15,12 @@ import (
 // What the table's rows need of the token.
 var (
 	hardware = settings.Use{Capability: "vm.hardware", Action: "set the VM's hardware"}
-	images   = settings.Use{Capability: "vm.cdrom", Action: "put images into the VM's drives", Object: "iso", Name: func(drive map[string]attr.Value) string {
+	images   = settings.Use{Capability: "vm.cdrom", Action: "insert images into the VM's CD-ROM drives", Object: "iso", Name: func(drive map[string]attr.Value) string {
 		storage, _, _ := codec.SplitVolID(settings.TextOf(drive["volume_id"]))
 		return storage
 	}}
 	// The node's hardware source of random numbers is nobody's without a privilege of its own.
-	nodesRandomness = settings.Use{Capability: "vm.hwrng", Action: "feed the VM from the node's random numbers", If: says("source", "/dev/hwrng")}
+	nodesRandomness = settings.Use{Capability: "vm.hwrng", Action: "give the VM the node's hardware RNG", If: says("source", "/dev/hwrng")}
 	waitUses        = []settings.Use{
 		{Capability: "vm.addresses", Action: "wait for the VM's agent", If: says("wait_for", waitAgent, waitCloudInit, guests.WaitAddresses)},
 		{Capability: "vm.cloud-init-status", Action: "wait for cloud-init", If: says("wait_for", waitCloudInit)},

@@ -123,7 +123,7 @@ func (a *vmApply) destroyVolumes(ctx context.Context) error {
 			}
 			return update, nil
 		}); err != nil {
-			return fmt.Errorf("take the protection off: %w", err)
+			return fmt.Errorf("disable the protection: %w", err)
 		}
 	}
 	slots := a.destroyedSlots()
