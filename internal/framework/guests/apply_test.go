@@ -20,7 +20,7 @@ import (
 
 // What Terraform can save depends on whether an apply ends with an error: that
 // taints the guest.
-func TestApplyEnds(t *testing.T) {
+func TestApplyOutcomes(t *testing.T) {
 	t.Parallel()
 	failed := errors.New("task failed")
 	waited := &WaitError{What: "the guest agent", Err: context.DeadlineExceeded}
@@ -40,12 +40,12 @@ func TestApplyEnds(t *testing.T) {
 		"cancelled in a clone":            {guest: known, first: true, cancelled: true, err: context.Canceled, warns: "interrupted"},
 		"cancelled before there is an id": {first: true, cancelled: true, err: context.Canceled, fails: true},
 		"cancelled in an update":          {guest: known, cancelled: true, err: context.Canceled, fails: true},
-		"after the deadline":              {guest: known, first: true, err: fmt.Errorf("clone: %w", context.DeadlineExceeded), warns: "ran out"},
+		"after the deadline":              {guest: known, first: true, err: fmt.Errorf("clone: %w", context.DeadlineExceeded), warns: "timed out after"},
 		"too late for an id":              {first: true, err: context.DeadlineExceeded, fails: true},
 		"too late in an update":           {guest: known, err: context.DeadlineExceeded, fails: true},
-		"waiting in vain":                 {guest: known, first: true, onTimeout: "warn", err: waited, warns: "in vain"},
+		"a wait that times out":                 {guest: known, first: true, onTimeout: "warn", err: waited, warns: "timed out waiting for the guest agent"},
 		"the last write fails":            {guest: known, first: true, onTimeout: OnTimeoutFail, err: &lastWriteError{proxmox.KindVM, failed}, warns: "marker"},
-		"waiting in vain, not allowed":    {guest: known, first: true, onTimeout: OnTimeoutFail, err: waited, fails: true},
+		"a wait that times out, not allowed":    {guest: known, first: true, onTimeout: OnTimeoutFail, err: waited, fails: true},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

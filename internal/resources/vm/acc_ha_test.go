@@ -109,7 +109,7 @@ func TestAccVM_ha(t *testing.T) {
 		}
 		acctest.EmptyPlan(t, workspace)
 		acctest.Must(t, workspace.Write(config("power = \"stopped\"\nha = { state = \"started\" }")))
-		planFails(t, workspace, "HA would have the guest running")
+		planFails(t, workspace, "HA would keep the guest running")
 
 		// Taken out, the VM goes on, and what others set up afterwards is theirs.
 		apply(t, workspace, config(""))
@@ -167,18 +167,18 @@ func TestAccVM_haRefused(t *testing.T) {
 	acctest.EachVersion(t, func(t *testing.T, target *acctest.Target) {
 		workspace := target.Workspace(t)
 		tries := map[string]string{
-			`replication = { pve1 = {} }`:                           "is on pve1 itself",
+			`replication = { pve1 = {} }`:                           "to its own node, pve1",
 			`replication = { pve9 = {} }`:                           "There is no node pve9",
 			"storage = \"shared-nfs\"\nreplication = { pve2 = {} }": "There is nothing to replicate",
 			`replication = { "a b" = {} }`:                          "node",
 			"storage = \"local-lvm\"\nreplication = { pve2 = {} }":  "Volumes on local-lvm cannot be replicated",
-			"power = \"running\"\nha = { state = \"disabled\" }":    "HA would have the guest stopped",
+			"power = \"running\"\nha = { state = \"disabled\" }":    "HA would keep the guest stopped",
 		}
 		if strings.HasSuffix(t.Name(), "8.4") {
-			tries[`ha = { failback = true }`] = "does not know ha.failback"
+			tries[`ha = { failback = true }`] = "does not support ha.failback"
 			tries[`ha = { group = "nowhere" }`] = "no HA group"
 		} else {
-			tries[`ha = { group = "nowhere" }`] = "made rules of them"
+			tries[`ha = { group = "nowhere" }`] = "HA rules replace them"
 		}
 		for body, says := range tries {
 			if !strings.Contains(body, "storage") {

@@ -40,7 +40,7 @@ func TestAccVM_movedAllowed(t *testing.T) {
 	acctest.EmptyPlan(t, workspace)
 	move(t, target, vmid, three)
 	output := acctest.MustRun(t, workspace, applyArgs...)
-	said(t, output, fmt.Sprintf("is migrated from %s to %s", three, one), "goes on running", "0 destroyed")
+	said(t, output, fmt.Sprintf("is migrated from %s to %s", three, one), "keeps running", "0 destroyed")
 	if node, err := target.Hand.Node(ctx, vmid); err != nil || node != one {
 		t.Errorf("the VM is on %s (%v)", node, err)
 	}

@@ -156,7 +156,7 @@ func TestAccVM_on84(t *testing.T) {
 	}
 	workspace := target.Workspace(t)
 	acctest.Must(t, workspace.Write(config("memory = { allow_ksm = false }")))
-	planFails(t, workspace, "PVE 8.4 does not know memory.allow_ksm")
+	planFails(t, workspace, "PVE 8.4 does not support memory.allow_ksm")
 	blind := restricted(t, target, "Blind", blindPrivileges)
 	acctest.Must(t, workspace.Write(strings.ReplaceAll(config(""), providerSecret(target), providerSecret(blind))))
 	planFails(t, workspace, "VM.Monitor", "cloud-init")

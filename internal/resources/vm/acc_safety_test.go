@@ -175,7 +175,7 @@ func TestAccVM_takenOver(t *testing.T) {
 	if err != nil {
 		t.Errorf("destroying what is gone is no error: %v\n%s", err, output)
 	}
-	said(t, output, "was gone already", "left alone", "it carries no marker")
+	said(t, output, "was already deleted", "left alone", "it carries no marker")
 	check()
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	check()

@@ -208,7 +208,7 @@ func TestAccVM_seedGone(t *testing.T) {
 	vm = again(t, target, workspace, "acc-seed-gone", seedLine("seeds", seedUser), `power = "stopped"`)
 	acctest.Must(t, target.Hand.Destroy(ctx, vmidOf(vm)))
 	_, output, err := workspace.Plan(ctx)
-	for _, words := range []string{"leaves its seed behind", seedValue(vm, "volume_id"), "must be replaced", `"gone"`} {
+	for _, words := range []string{"its seed still exists", seedValue(vm, "volume_id"), "must be replaced", `"gone"`} {
 		if said := acctest.Unwrap(output); err != nil || !strings.Contains(said, words) {
 			t.Errorf("the plan does not say %q, %v:\n%s", words, err, output)
 		}

@@ -26,14 +26,14 @@ func TestHostDevice(t *testing.T) {
 	d.refused(t, with("scsi1", spare), "Only root@pam can set")
 
 	d.lab.ByRoot(t)
-	d.refused(t, with("scsi0", spare), "scsi0 is another disk")
-	d.refused(t, with("scsi1", block{"host_device": "/dev/sdb", "size_gib": 1.0}), "takes no size_gib")
+	d.refused(t, with("scsi0", spare), "scsi0 already has another disk")
+	d.refused(t, with("scsi1", block{"host_device": "/dev/sdb", "size_gib": 1.0}), "does not support size_gib")
 	d.apply(t, with("scsi1", spare))
 	d.apply(t, with("scsi1", block{"host_device": "/dev/sdb", "backup": false}))
 	want("/dev/sdb,backup=0,size=976762584K")
-	d.refused(t, with("scsi0", spare), "scsi0 is another disk")
-	d.refused(t, with("scsi1", block{"host_device": "/dev/sdc"}), "scsi1 is another disk")
-	d.refused(t, with("scsi1", block{"storage": "local-lvm"}), "takes no storage")
+	d.refused(t, with("scsi0", spare), "scsi0 already has another disk")
+	d.refused(t, with("scsi1", block{"host_device": "/dev/sdc"}), "scsi1 already has another disk")
+	d.refused(t, with("scsi1", block{"storage": "local-lvm"}), "does not support storage")
 
 	imported, diagnostics := d.lab.Import(t, "proxmox_vm", "20000", nil)
 	if len(diagnostics) != 0 {
@@ -80,7 +80,7 @@ func TestHostDeviceAndRestore(t *testing.T) {
 	d.lab.ByRoot(t)
 	d.apply(t, config(nil))
 	backup := backedUp(t, &acctest.Target{Hand: d.lab.Hand}, 20000)
-	for slot, says := range map[string]string{"scsi0": "comes back from the backup as a volume", "scsi1": "keep the original stopped"} {
+	for slot, says := range map[string]string{"scsi0": "restores it from the backup as a volume", "scsi1": "keep the original stopped"} {
 		_, diagnostics := d.lab.Manage(t, "proxmox_vm").Plan(t, block{
 			"name": "copy", "vmid": 20001, "node": "pve1", "restore_from": backup, "disks": block{slot: block{"host_device": "/dev/sdb"}},
 		})

@@ -57,12 +57,12 @@ func TestLinkedCloneStays(t *testing.T) {
 	d := newDevice(t, "9.2")
 	d.template(t, 9500, byhand.Params{"scsi0": "local-zfs:1"})
 	linked := func(node string) block { return config(block{"template": 9500, "linked_clone": true, "node": node}) }
-	d.refused(t, linked("pve2"), "Linked clones of template 9500 are on pve1 alone")
+	d.refused(t, linked("pve2"), "Linked clones of template 9500 can only be created on pve1")
 	d.apply(t, linked("pve1"))
 	if disk := d.real(t)["scsi0"]; !strings.HasPrefix(disk, "local-zfs:base-9500-disk-0/vm-20000-disk-0,") {
 		t.Errorf("scsi0 is %s", disk)
 	}
-	d.refused(t, linked("pve2"), "cannot move from pve1 to pve2", "it is a linked clone", "local-zfs:base-9500-disk-0/vm-20000-disk-0")
+	d.refused(t, linked("pve2"), "Cannot migrate the VM from pve1 to pve2", "it is a linked clone", "local-zfs:base-9500-disk-0/vm-20000-disk-0")
 }
 
 // TestNoLinkedClone: LVM has no base images.
@@ -71,7 +71,7 @@ func TestNoLinkedClone(t *testing.T) {
 	d := newDevice(t, "9.2")
 	protocol.Must(t, d.lab.Hand.Call(t.Context(), "POST", "/storage", byhand.Params{"storage": "thick", "type": "lvm", "vgname": "data", "content": "images"}, nil))
 	d.template(t, 9500, byhand.Params{"scsi0": "thick:1"})
-	d.refused(t, config(block{"template": 9500, "linked_clone": true}), "Template 9500 has no linked clones", "scsi0 is thick:vm-9500-disk-0")
+	d.refused(t, config(block{"template": 9500, "linked_clone": true}), "Cannot create a linked clone of template 9500", "scsi0 is thick:vm-9500-disk-0")
 	d.apply(t, config(block{"template": 9500}))
 }
 
@@ -166,11 +166,11 @@ func TestNoCloneElsewhere(t *testing.T) {
 		says     string
 	}{
 		"an image": {
-			byhand.Params{"scsi0": "shared-nfs:1", "ide2": "local:iso/debian-13.1.0-amd64-netinst.iso,media=cdrom"}, nil, "local:iso/debian-13.1.0-amd64-netinst.iso has to be taken out",
+			byhand.Params{"scsi0": "shared-nfs:1", "ide2": "local:iso/debian-13.1.0-amd64-netinst.iso,media=cdrom"}, nil, "local:iso/debian-13.1.0-amd64-netinst.iso has to be ejected",
 		},
 		"a storage that is not there":  {byhand.Params{"scsi0": "first:1"}, nil, "the other node has no storage first"},
 		"ZFS to LVM":                   {byhand.Params{"scsi0": "first:1"}, "second", "copies from ZFS only to ZFS"},
-		"a shared disk to a local one": {byhand.Params{"scsi0": "shared-nfs:1"}, "second", "copies nothing from a shared storage"},
+		"a shared disk to a local one": {byhand.Params{"scsi0": "shared-nfs:1"}, "second", "does not copy disks from a shared storage"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -102,5 +102,5 @@ func TestBlankVM(t *testing.T) {
 		t.Fatal(diagnostics)
 	}
 	_, diagnostics = first.Successor(t, blank)
-	diagnostics.Errors().Says(t, "The VM would have no system")
+	diagnostics.Errors().Says(t, "the new one would have no system")
 }

@@ -49,7 +49,7 @@ func (d *device) apply(t *testing.T, config block) {
 	if d.State != nil {
 		d.Refresh(t)
 	}
-	waits := func(said *tfprotov6.Diagnostic) bool { return said.Summary == "A running VM goes on with what it had" }
+	waits := func(said *tfprotov6.Diagnostic) bool { return said.Summary == "Changes are pending until the VM is rebooted" }
 	if diagnostics := slices.DeleteFunc(d.try(t, config), waits); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
 	}
@@ -219,8 +219,8 @@ func TestHardware(t *testing.T) {
 	})
 }
 
-// TestSince: PVE 9 knows it, PVE 8 does not.
-func TestSince(t *testing.T) {
+// TestSettingsOfNewerVersions: PVE 9 knows it, PVE 8 does not.
+func TestSettingsOfNewerVersions(t *testing.T) {
 	t.Parallel()
 	given := block{
 		"memory":  block{"allow_ksm": false},
@@ -238,7 +238,7 @@ func TestSince(t *testing.T) {
 	for name, at := range map[string]string{
 		"memory": "memory.allow_ksm", "cpu": "cpu.guest_phys_bits", "machine": "machine.aw_bits", "network": `network["net0"].host_tunnel`, "pci": `pci["hostpci0"].driver`,
 	} {
-		eight.refused(t, config(block{name: given[name]}), "PVE 8.4 does not know "+at)
+		eight.refused(t, config(block{name: given[name]}), "PVE 8.4 does not support "+at)
 	}
 }
 
@@ -262,7 +262,7 @@ func TestMachineRefused(t *testing.T) {
 	}
 	d.apply(t, config(block{"machine": block{"viommu": "virtio", "aw_bits": 40}}))
 	d.refused(t, config(block{"cpu": block{"units": 10001}}), "10000")
-	d.refused(t, config(block{"machine": block{"aw_bits": 40}}), "There is no virtual IOMMU")
+	d.refused(t, config(block{"machine": block{"aw_bits": 40}}), "aw_bits needs a virtual IOMMU")
 }
 
 // TestRootOnly: each is refused in the plan, by name, except to root signed in
@@ -287,7 +287,7 @@ func TestRootOnly(t *testing.T) {
 		"amd_sev.type":                      {"amd_sev": block{"type": "snp"}},
 		"intel_tdx.attestation":             {"intel_tdx": block{"type": "tdx", "attestation": true}},
 	} {
-		d.refused(t, config(attributes), "Only root@pam can set "+at, "signed in with its password")
+		d.refused(t, config(attributes), "Only root@pam can set "+at, "logged in with its password")
 	}
 
 	lab := d.lab
@@ -332,10 +332,10 @@ func TestRootOnly(t *testing.T) {
 	})
 }
 
-// TestConfiguredStandsInPVE: a value is written although PVE would take it
+// TestConfiguredDefaultsAreWritten: a value is written although PVE would take it
 // anyway, so that it stays when somebody changes a default, or another tool
 // looks.
-func TestConfiguredStandsInPVE(t *testing.T) {
+func TestConfiguredDefaultsAreWritten(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	protocol.Must(t, d.lab.Hand.CreateVM(context.Background(), "pve1", 9500, byhand.Params{"name": "bare", "scsi0": "local-lvm:1", "boot": "order=scsi0"}))

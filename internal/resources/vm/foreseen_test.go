@@ -11,20 +11,20 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestForeseen: what PVE would refuse once the VM is there, or when it starts, is
+// TestErrorsFoundInThePlan: what PVE would refuse once the VM is there, or when it starts, is
 // refused in the plan, where it is configured.
-func TestForeseen(t *testing.T) {
+func TestErrorsFoundInThePlan(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	for name, test := range map[string]struct {
 		config   block
 		at, says string
 	}{
-		"a device without bridge": {block{"network": block{"net1": block{}}}, "network.net1.bridge", "net1 would be a new device and needs a bridge"},
-		"a processor":             {block{"cpu": block{"type": "Pentium9"}}, "cpu.type", `knows no processor "Pentium9"`},
+		"a device without bridge": {block{"network": block{"net1": block{}}}, "network.net1.bridge", "net1: it needs a bridge"},
+		"a processor":             {block{"cpu": block{"type": "Pentium9"}}, "cpu.type", `has no CPU type "Pentium9"`},
 		"a processor's spelling":  {block{"cpu": block{"type": "KVM64"}}, "cpu.type", "It is spelled kvm64"},
 		"a model of the cluster's": {
-			block{"cpu": block{"type": "custom-none"}}, "cpu.type", "The cluster has no such model, or the token may not see it",
+			block{"cpu": block{"type": "custom-none"}}, "cpu.type", "The cluster has no such custom model, or the token cannot see it",
 		},
 		"too many processors": {block{"power": nil, "cpu": block{"cores": 5, "sockets": 2}}, "cpu", "has 8 processors, not 10"},
 		"a key":               {block{"cloud_init": block{"ssh_keys": []any{"ssh-ed25519 nonsense"}}}, "cloud_init", "SSH"},
@@ -69,9 +69,9 @@ func TestSnippetThatIsNotSeen(t *testing.T) {
 	}
 }
 
-// TestWaitingIsSaid: what a running VM takes over at its next start is said in the plan,
+// TestPlanWarnsOfPendingChanges: what a running VM takes over at its next start is said in the plan,
 // after the apply and as long as it waits; what it takes over at once is not.
-func TestWaitingIsSaid(t *testing.T) {
+func TestPlanWarnsOfPendingChanges(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	with := func(cores int, extra block) block {
@@ -85,9 +85,9 @@ func TestWaitingIsSaid(t *testing.T) {
 	d.awaitBoot(t)
 	d.apply(t, with(2, block{"disks": block{"scsi0": block{}, "scsi1": block{"size_gib": 1, "storage": "local-lvm"}}, "tags": []any{"x"}}))
 
-	const says = "A running VM goes on with what it had"
+	const says = "Changes are pending until the VM is rebooted"
 	plan, diagnostics := d.Plan(t, with(3, nil))
-	diagnostics.Warnings().Says(t, says, "VM 20000 takes these over when it starts next: cpu", `reboot = "auto"`)
+	diagnostics.Warnings().Says(t, says, "VM 20000 applies these at its next start: cpu", `reboot = "auto"`)
 	plan.Apply(t).Warnings().Says(t, says, "cores")
 	d.Refresh(t)
 	again, diagnostics := d.Plan(t, with(3, nil))
@@ -161,14 +161,14 @@ func TestTemplateWithoutDisks(t *testing.T) {
 	}
 }
 
-// TestTakenByAnother: an id that another guest of Terraform's has may be free by the time
+// TestVMIDTakenByAnotherGuest: an id that another guest of Terraform's has may be free by the time
 // that it is needed, and the plan says that it is not yet.
-func TestTakenByAnother(t *testing.T) {
+func TestVMIDTakenByAnotherGuest(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	d.apply(t, config(nil))
 	_, diagnostics := d.lab.Manage(t, "proxmox_vm").Plan(t, config(block{"name": "other"}))
-	diagnostics.Warnings().Says(t, "vmid 20000 is taken as yet", "Terraform made it")
+	diagnostics.Warnings().Says(t, "vmid 20000 is still in use", "Terraform created it")
 }
 
 // TestHighVMID: ids are given out above the highest one in use, so that one near the end of

@@ -45,7 +45,7 @@ func TestHAAndReplication(t *testing.T) {
 		if d.State["status"] != "stopped" {
 			t.Errorf("HA has left it %v", d.State["status"])
 		}
-		d.refused(t, with(block{"state": "stopped"}, block{"pve1": block{}}), "The VM is on pve1 itself")
+		d.refused(t, with(block{"state": "stopped"}, block{"pve1": block{}}), "Cannot replicate the VM to its own node, pve1")
 		d.apply(t, with(nil, nil))
 		d.apply(t, with(block{}, block{"pve3": block{}}))
 		if said := destroy(t, d.Resource).Errors(); len(said) != 0 {

@@ -12,7 +12,7 @@ func TestOthersSpellings(t *testing.T) {
 		config block
 		says   []string
 	}{
-		"VLAN 0":  {block{"network": block{"net0": block{"vlan": 0}}}, []string{"None is null", "vlan is 0", "give null"}},
+		"VLAN 0":  {block{"network": block{"net0": block{"vlan": 0}}}, []string{"None is null", "vlan is 0", "set it to null"}},
 		"VLAN -1": {block{"network": block{"net0": block{"vlan": -1}}}, []string{"vlan is -1"}},
 		"an address by DHCP": {
 			block{"cloud_init": block{"interfaces": block{"net0": block{"ipv4": block{"address": "dhcp"}}}}}, []string{`Write method = "dhcp"`},
@@ -21,10 +21,10 @@ func TestOthersSpellings(t *testing.T) {
 			block{"seed": block{"storage": "seeds", "interfaces": block{"net0": block{"ipv6": block{"address": "auto"}}}}}, []string{`Write method = "auto"`},
 		},
 		"a seed without a drive": {
-			block{"seed": block{"storage": "seeds"}, "cdrom": block{"ide0": iso, "ide1": iso, "ide2": iso, "ide3": iso}}, []string{"finds no free drive"},
+			block{"seed": block{"storage": "seeds"}, "cdrom": block{"ide0": iso, "ide1": iso, "ide2": iso, "ide3": iso}}, []string{"no free drive for the seed"},
 		},
 		"a seed in the place of an image": {
-			block{"seed": block{"storage": "seeds", "slot": "ide0"}, "cdrom": block{"ide0": iso}}, []string{"ide0 is both a drive and the seed's"},
+			block{"seed": block{"storage": "seeds", "slot": "ide0"}, "cdrom": block{"ide0": iso}}, []string{"ide0 is configured for both a CD-ROM drive and the seed"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -29,11 +29,11 @@ func TestSeedMovesAlong(t *testing.T) {
 	if diagnostics := d.Refresh(t).Errors(); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
 	}
-	d.refused(t, at("pve2"), "cannot move from pve1 to pve2", "seeds:iso/other.iso, which have to be taken out first")
+	d.refused(t, at("pve2"), "Cannot migrate the VM from pve1 to pve2", "seeds:iso/other.iso, which have to be ejected first")
 	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"revert": "ide3"}))
 
 	plan, diagnostics := d.Plan(t, at("pve2"))
-	if plan == nil || !strings.Contains(diagnostics.String(), "goes on running") || !strings.Contains(diagnostics.String(), "made anew there") {
+	if plan == nil || !strings.Contains(diagnostics.String(), "keeps running") || !strings.Contains(diagnostics.String(), "recreated on the target node") {
 		t.Fatalf("got %s", diagnostics)
 	}
 	if diagnostics := plan.Apply(t).Errors(); len(diagnostics) != 0 {

@@ -119,10 +119,10 @@ func TestNewRefused(t *testing.T) {
 		"no such image":              {scsi0(block{"storage": "local-lvm", "import_from": "local:import/other.qcow2"}), "There is no image local:import/other.qcow2 on node pve1"},
 		"a storage without images":   {scsi0(block{"storage": "local-lvm", "import_from": "seeds:import/x.qcow2"}), `Storage "seeds" holds no images for import`},
 		"larger than the disk":       {scsi0(block{"storage": "local-lvm", "import_from": image, "size_gib": 2.0}), "size_gib = 3"},
-		"a linked clone":             {fresh(block{"linked_clone": true}), "There is no template to clone"},
-		"an image and a volume":      {scsi0(block{"import_from": image, "attach": "local-lvm:vm-20000-disk-0"}), "exclude each other"},
+		"a linked clone":             {fresh(block{"linked_clone": true}), "linked_clone needs a template"},
+		"an image and a volume":      {scsi0(block{"import_from": image, "attach": "local-lvm:vm-20000-disk-0"}), "are mutually exclusive"},
 		"a device without a bridge":  {fresh(block{"network": block{"net0": block{}}}), "needs a bridge"},
-		"an agent that is not asked": {fresh(block{"wait_for": "agent"}), "There is no agent to wait for"},
+		"an agent that is not asked": {fresh(block{"wait_for": "agent"}), "Cannot wait for the guest agent"},
 		"the disk of a template":     {config(block{"disks": block{"scsi0": block{"import_from": image}}}), "scsi0 comes from the template"},
 	} {
 		t.Run(name, func(t *testing.T) { d.refused(t, test.config, test.want) })

@@ -101,7 +101,7 @@ func TestPoolMoveNeeds(t *testing.T) {
 		"all":              {guest + "Pool.Allocate Pool.Audit", guest + "Pool.Allocate Pool.Audit", ""},
 		"not the old pool": {guest + "Pool.Audit", guest + "Pool.Allocate Pool.Audit", "Pool.Allocate on /pool/one"},
 		"not the new pool": {guest + "Pool.Allocate Pool.Audit", guest + "Pool.Audit", "Pool.Allocate on /pool/two"},
-		"no sight of it":   {guest + "Pool.Allocate Pool.Audit", "Pool.Allocate Pool.Audit", "lose sight of the VM"},
+		"no sight of it":   {guest + "Pool.Allocate Pool.Audit", "Pool.Allocate Pool.Audit", "would lose access"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

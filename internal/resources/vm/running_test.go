@@ -18,14 +18,14 @@ func TestAttach(t *testing.T) {
 		disks["scsi0"] = block{}
 		return config(block{"power": nil, "disks": disks})
 	}
-	d.refused(t, with(block{"scsi1": block{"attach": "local-lvm:vm-9999-disk-0"}}), "is no unused volume of the VM", "It has no unused volumes")
+	d.refused(t, with(block{"scsi1": block{"attach": "local-lvm:vm-9999-disk-0"}}), "is not an unused volume of the VM", "It has no unused volumes")
 	d.apply(t, with(block{"scsi1": block{"size_gib": 1, "storage": "local-lvm"}}))
 	d.awaitBoot(t)
 	d.apply(t, with(block{}))
 	const volume = "local-lvm:vm-20000-disk-0"
 	d.has(t, map[string]string{"scsi1": "", "unused0": volume})
-	d.refused(t, with(block{"scsi2": block{"attach": "local-lvm:vm-9999-disk-0"}}), "is no unused volume of the VM", "It has these: "+volume)
-	d.refused(t, with(block{"scsi2": block{"attach": volume, "size_gib": 2}}), "size_gib of scsi2 is what the volume has", "change it afterwards")
+	d.refused(t, with(block{"scsi2": block{"attach": "local-lvm:vm-9999-disk-0"}}), "is not an unused volume of the VM", "Its unused volumes are: "+volume)
+	d.refused(t, with(block{"scsi2": block{"attach": volume, "size_gib": 2}}), "Cannot change size_gib of scsi2 while attaching", "change it afterwards")
 	d.refused(t, config(block{"power": nil, "disks": block{"scsi0": block{"attach": volume}}}), "scsi0 has a volume already")
 
 	d.apply(t, with(block{"scsi2": block{"attach": volume, "ssd": true}}))
@@ -102,8 +102,8 @@ func TestRestartOfWhatWasStartedByHand(t *testing.T) {
 	}
 }
 
-// TestWhatAVMKeeps: PVE would take these away without a word.
-func TestWhatAVMKeeps(t *testing.T) {
+// TestDevicesThatCannotBeRemoved: PVE would take these away without a word.
+func TestDevicesThatCannotBeRemoved(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	all := block{
@@ -123,7 +123,7 @@ func TestWhatAVMKeeps(t *testing.T) {
 		words   []string
 	}{
 		{block{"disks": block{"scsi1": all["disks"].(block)["scsi1"]}}, []string{"scsi0 cannot be removed", "boots from", "scsi0 = {}", "change boot_order first"}},
-		{block{"network": block{"net1": block{"bridge": "vmbr1"}}}, []string{"net0 cannot be removed", "first network device", "Set link_down"}},
+		{block{"network": block{"net1": block{"bridge": "vmbr1"}}}, []string{"net0 cannot be removed", "first network device", "set link_down"}},
 		{block{"network": nil}, []string{"net0 cannot be removed"}},
 		{block{"cdrom": drive}, []string{"ide2 is the cloud-init drive and cannot be removed", "use seed instead"}},
 	} {
@@ -137,9 +137,9 @@ func TestWhatAVMKeeps(t *testing.T) {
 	d.has(t, map[string]string{"scsi0": "", "ide2": "none,media=cdrom"})
 }
 
-// TestGrowthOutlivesWhatWaits: a change of a disk that waits for the next start
+// TestResizeSurvivesPendingChanges: a change of a disk that waits for the next start
 // holds the size of before, and takes nothing back of what the disk grew by.
-func TestGrowthOutlivesWhatWaits(t *testing.T) {
+func TestResizeSurvivesPendingChanges(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	with := func(size int, cache string) block {
@@ -198,9 +198,9 @@ func (d *device) awaitBoot(t *testing.T) {
 	t.Fatal("the agent never answers")
 }
 
-// TestRefusedChangeIsTakenBack: PVE keeps what it refuses to do on a running VM
+// TestRejectedChangeIsReverted: PVE keeps what it refuses to do on a running VM
 // pending, until somebody stops the VM.
-func TestRefusedChangeIsTakenBack(t *testing.T) {
+func TestRejectedChangeIsReverted(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	disks := block{"scsi0": block{}, "scsi1": block{"size_gib": 1, "storage": "local-lvm"}}

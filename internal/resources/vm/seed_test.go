@@ -105,7 +105,7 @@ func TestSeedOfAVMThatIsGone(t *testing.T) {
 			if test.after != nil {
 				test.after(t, d, volid)
 			}
-			if said := d.Refresh(t).String(); !strings.Contains(said, "is gone") || strings.Contains(said, volid) != test.kept {
+			if said := d.Refresh(t).String(); !strings.Contains(said, "was deleted") || strings.Contains(said, volid) != test.kept {
 				t.Errorf("the refresh says %s", said)
 			}
 			if kept := d.State != nil; kept != test.kept {
@@ -192,7 +192,7 @@ func TestSeedReplacedByHand(t *testing.T) {
 	d.lab.Clock().Skew(time.Minute) // PVE tells seconds.
 	protocol.Must(t, d.lab.Hand.UploadImage(t.Context(), "pve1", volid, make([]byte, size)))
 	d.lab.NextRun(t) // Within a run the list of images is kept for a while.
-	if told := d.Refresh(t).Warnings(); len(told) != 1 || !strings.Contains(told[0].Summary, "was changed by somebody else") {
+	if told := d.Refresh(t).Warnings(); len(told) != 1 || !strings.Contains(told[0].Summary, "was changed outside Terraform") {
 		t.Fatalf("the refresh says %v", told)
 	}
 	d.apply(t, seeded(nil, nil))
@@ -390,7 +390,7 @@ func TestSeedLimit(t *testing.T) {
 	d := newDevice(t, "9.2")
 	half := script + strings.Repeat("#", 16<<20)
 	both := block{"user_data": half, "vendor_data_wo": half, "vendor_data_wo_version": 1}
-	d.refused(t, seeded(both, nil), "The seed cannot be made", "33554452 bytes together", "33554432")
+	d.refused(t, seeded(both, nil), "Cannot build the seed", "33554452 bytes together", "33554432")
 	both["meta_data"] = protocol.Unknown
 	d.refused(t, seeded(both, nil), "33554452 bytes together")
 }

@@ -133,7 +133,7 @@ func TestMigrationWithSnapshots(t *testing.T) {
 			d.apply(t, on("pve1"))
 			d.snapshot(t, "s1")
 			if test.rejected != "" {
-				d.refused(t, on(test.target), "cannot move from pve1 to "+test.target, test.rejected)
+				d.refused(t, on(test.target), "Cannot migrate the VM from pve1 to "+test.target, test.rejected)
 			} else if errors := d.Apply(t, on(test.target)).Errors(); len(errors) != 0 || d.State["node"] != test.target {
 				t.Errorf("the VM is on %v: %s", d.State["node"], errors)
 			}

@@ -67,8 +67,8 @@ func TestTemplateFromImage(t *testing.T) {
 	})
 }
 
-// TestTemplateIsMadeAnew: another image or disk is another template.
-func TestTemplateIsMadeAnew(t *testing.T) {
+// TestTemplateIsReplaced: another image or disk is another template.
+func TestTemplateIsReplaced(t *testing.T) {
 	t.Parallel()
 	d := newTemplate(t, "9.2")
 	of := func(disk block) block { return block{"name": "debian", "disks": block{"scsi0": disk}} }
@@ -127,7 +127,7 @@ func TestTemplateRefused(t *testing.T) {
 		t.Errorf("a stranger's template is imported: %s", diagnostics)
 	}
 
-	if _, diagnostics := d.lab.Import(t, "proxmox_template", "adopt:9101", nil); !strings.Contains(diagnostics.String(), "name its vmid") {
+	if _, diagnostics := d.lab.Import(t, "proxmox_template", "adopt:9101", nil); !strings.Contains(diagnostics.String(), "set template of the VMs to its VMID") {
 		t.Errorf("a stranger's template is adopted: %s", diagnostics)
 	}
 
@@ -168,8 +168,8 @@ func TestTemplateInPool(t *testing.T) {
 	d.Apply(t, nil).Says(t, "scsi5")
 	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 9100, byhand.Params{"delete": "scsi5", "force": 1}))
 	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 9100, byhand.Params{"template": 0}))
-	d.Refresh(t).Says(t, "no template any more")
-	d.Apply(t, nil).Says(t, "no template any more")
+	d.Refresh(t).Says(t, "no longer a template")
+	d.Apply(t, nil).Says(t, "no longer a template")
 }
 
 func (d *device) configOf(t *testing.T) map[string]string {

@@ -10,9 +10,9 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestCloneOutlastsItsTime: a create that runs out of time once the clone has begun
+// TestCloneTimesOut: a create that runs out of time once the clone has begun
 // is no error, so that nothing is tainted, and the next apply finishes the VM.
-func TestCloneOutlastsItsTime(t *testing.T) {
+func TestCloneTimesOut(t *testing.T) {
 	t.Parallel()
 	var d *device
 	var diagnostics protocol.Diagnostics
@@ -21,9 +21,9 @@ func TestCloneOutlastsItsTime(t *testing.T) {
 		d, given = newDevice(t, "9.2"), timeout
 		held := d.lab.Hold(t, pvelab.TaskFault{Type: "qmclone"})
 		diagnostics = d.try(t, config(block{"power": nil, "timeouts": block{"create": timeout}}))
-		return d.lab.Faults().Hits(held) > 0 && diagnostics.Mention("time ran out after")
+		return d.lab.Faults().Hits(held) > 0 && diagnostics.Mention("timed out after")
 	})
-	if len(diagnostics) != 1 || len(diagnostics.Errors()) != 0 || !strings.Contains(diagnostics.String(), "time ran out after "+given) {
+	if len(diagnostics) != 1 || len(diagnostics.Errors()) != 0 || !strings.Contains(diagnostics.String(), "timed out after "+given) {
 		t.Errorf("got %s", diagnostics)
 	}
 	if d.State["provisioned"] != false || d.State["vmid"] != 20000.0 {
@@ -47,7 +47,7 @@ func TestRefusedAfterTheClone(t *testing.T) {
 	protocol.Must(t, err)
 	given := config(block{"power": nil, "cpu": block{"cores": 3}})
 	diagnostics := d.try(t, given)
-	for _, word := range []string{"only root can set 'args' config", "VM 20000 is there and is kept", "terraform untaint"} {
+	for _, word := range []string{"only root can set 'args' config", "VM 20000 was created and is kept", "terraform untaint"} {
 		if len(diagnostics.Errors()) != 1 || !strings.Contains(diagnostics.String(), word) {
 			t.Errorf("%q is missing in %s", word, diagnostics)
 		}

@@ -36,7 +36,7 @@ func TestUpgradeOnNodesThatDoNotKnowIt(t *testing.T) {
 	}
 	guest := &device{server.Manage(t, "proxmox_vm"), d.lab}
 	diagnostics := guest.try(t, config(block{"cloud_init": block{"user": "ops", "upgrade": false}, "tags": []any{"a"}}))
-	if len(diagnostics.Errors()) != 0 || !strings.Contains(diagnostics.String(), "does not know this setting") {
+	if len(diagnostics.Errors()) != 0 || !strings.Contains(diagnostics.String(), "does not support cloud_init.upgrade") {
 		t.Fatalf("got %s", diagnostics)
 	}
 	guest.has(t, map[string]string{"ciuser": "ops", "tags": "a", "ciupgrade": ""})
