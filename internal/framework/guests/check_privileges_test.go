@@ -6,8 +6,8 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 )
 
-// TestTells holds that a need is told once for each object that it is about.
-func TestTells(t *testing.T) {
+// A missing privilege is reported once for each object that it is about.
+func TestMissingPrivilegeIsReportedOnce(t *testing.T) {
 	t.Parallel()
 
 	image := privileges.Need{Path: "/storage/{iso}", Privilege: "Datastore.Audit"}

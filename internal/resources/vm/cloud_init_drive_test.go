@@ -97,6 +97,8 @@ func TestBlankVM(t *testing.T) {
 
 	clone := newDevice(t, "9.2")
 	clone.apply(t, config(nil))
+	// With -replace, Terraform first plans an update, in which the disk must not shrink.
+	blank = fresh(block{"disks": block{"scsi0": block{"storage": "local-lvm", "size_gib": 3}}})
 	first, diagnostics := clone.Plan(t, blank)
 	if first == nil {
 		t.Fatal(diagnostics)

@@ -51,20 +51,20 @@ const guideHead = `---
 page_title: "Settings of a VM"
 subcategory: "Guests"
 description: |-
-  What becomes of each setting of proxmox_vm: inherited, removed, changed while the VM runs.
+  What happens to each setting of proxmox_vm when it is omitted, removed, or changed while the VM runs.
 ---
 
 # Settings of a VM
 
-This page is generated from the table that ` + "`proxmox_vm`" + ` works by.
+This page is generated from the settings table of ` + "`proxmox_vm`" + `.
 
-**What is said.** The plan and the state of a guest hold what its configuration says. What that does not mention is inherited: it is null there, keeps the template's value or whatever it is set to in Proxmox VE, and never shows as a difference. What was applied from the configuration and is no longer in it returns to what the third column says, never to the template's value. What an import has filled stays as it is until it is configured. All that a guest has, said or inherited, is in the data source ` + "`proxmox_vm`" + `.
+**Omitted and removed settings.** The plan and the state contain only what you configure. An omitted setting is null there, keeps the value from the template or from Proxmox VE, and causes no diff. A setting that you remove from the configuration is reset to the value in the third column, not to the template's. An imported value stays as it is until you configure it. The data source ` + "`proxmox_vm`" + ` returns all settings, configured or inherited.
 
-Of ` + "`disks`, `network`" + ` and the other maps the configuration names the slots that it is about; all others stay as they are. What is configured is written when it is new, and from then on a difference is repaired by the next apply.
+In ` + "`disks`" + `, ` + "`network`" + ` and the other maps, only the slots that you list are managed. The next apply corrects drift in any configured setting.
 
-**Running.** "At once" takes effect in a running VM. A feature such as ` + "`disk`" + ` has to be in the VM's ` + "`hotplug`" + `, and the guest has to play along; otherwise the change waits like "next start": ` + "`reboot_required`" + ` names PVE's keys that wait, and ` + "`reboot = \"auto\"`" + ` restarts the VM for them, which the plan announces. A change that PVE refuses is taken back, and is an error.
+**Changing a running VM.** "At once" takes effect without a reboot. Hotplug needs the feature, such as ` + "`disk`" + `, in the VM's ` + "`hotplug`" + `, and support in the guest. Otherwise the change is pending, like those marked "next start": ` + "`reboot_required`" + ` lists the pending PVE keys, and ` + "`reboot = \"auto\"`" + ` reboots the VM, which the plan announces. A change that PVE rejects is reverted and reported as an error.
 
-**Moved, grown.** Disks, EFI variables and the TPM's state move to another storage in place, and the source is removed; disks grow in place. Both work while the VM runs.
+**Moving and growing disks.** Disks, the EFI disk and the TPM state move to another storage in place, and the source volume is deleted. Disks grow in place. Disks can be moved and grown while the VM runs; moving the TPM state needs a stopped VM.
 
-**root@pam.** What only root@pam may set, signed in by password, is refused in the plan for everybody else.
+**root@pam.** Some settings require root@pam logged in with a password. The plan rejects them for all other credentials.
 `
