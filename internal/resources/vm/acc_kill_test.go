@@ -100,6 +100,14 @@ func killable(target *acctest.Target, facts acctest.Facts, name string, change i
 `, coresAt(change), facts.BootDisk, facts.SizeGiB+1+change))
 }
 
+// wantKills fails a test that killed the provider less often than the operation has steps.
+func wantKills(t *testing.T, kills, least int) {
+	t.Helper()
+	if kills < least {
+		t.Errorf("the provider was killed %d times, want at least %d", kills, least)
+	}
+}
+
 // coresAt alternates, as no VM has more processors than its node.
 func coresAt(change int) int { return 1 + change%2 }
 
@@ -127,7 +135,7 @@ func TestAccVM_killedInCreate(t *testing.T) {
 		accounted(t, target, stranger)
 		check()
 	}
-	t.Logf("killed after each of %d changes", calls-1)
+	wantKills(t, calls-1, 5) // clone, resize, configure, start, mark as provisioned
 
 	// How many polls come before it differs, so that no number tells the last call.
 	if _, lost := killedCreate(t, target, "acc-killed-last", killable(target, facts, "acc-killed-last", 0), lastCall); !lost {
@@ -152,7 +160,7 @@ func TestAccVM_killedElsewhere(t *testing.T) {
 		accounted(t, target, stranger)
 		check()
 	}
-	t.Logf("killed after each of %d changes", calls-1)
+	wantKills(t, calls-1, 4) // clone, migrate, start, mark as provisioned
 }
 
 // lastCall is the last one of a create: the write that says that the VM is finished.
@@ -239,7 +247,7 @@ func TestAccVM_killedInUpdate(t *testing.T) {
 		acctest.Must(t, workspace.Write(killable(target, facts, name, skip+1)))
 		acctest.MustRun(t, workspace, "plan", "-out", "update.plan")
 		if more = killedAt(t, target, workspace, proxy.Fault{Changes: true, Skip: skip}, "apply", "update.plan"); !more {
-			t.Logf("killed after each of %d changes", skip)
+			wantKills(t, skip, 2) // resize, configure
 		}
 		acctest.MustRun(t, workspace, "apply", "-auto-approve")
 		if one := target.One(t, name).VMID; one != vmidOf(vm) {
@@ -275,7 +283,7 @@ func TestAccVM_killedInDelete(t *testing.T) {
 		workspace, _ := applied(t, target, killable(target, facts, name, 0))
 		acctest.MustRun(t, workspace, "plan", "-destroy", "-out", "destroy.plan")
 		if more = killedAt(t, target, workspace, proxy.Fault{Changes: true, Skip: skip}, "apply", "destroy.plan"); !more {
-			t.Logf("killed after each of %d changes", skip)
+			wantKills(t, skip, 2) // stop, destroy
 		}
 		acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 		acctest.Must(t, target.CheckGone(name)(nil))

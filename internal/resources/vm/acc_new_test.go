@@ -46,7 +46,8 @@ func TestAccVM_new(t *testing.T) {
 	acctest.MustRun(t, workspace, "plan", "-out", "create.plan")
 	count := counted(t, target, workspace, "apply", "create.plan")
 	waits := count.Requests["POST /nodes/{node}/qemu/{vmid}/agent/ping"]
-	within(t, "create from an image", count.BesidesPolls()-waits, 11, count)
+	// Three of the calls check the template that owns the image: one read, and two for the quorum.
+	within(t, "create from an image", count.BesidesPolls()-waits, 14, count)
 	acctest.EmptyPlan(t, workspace)
 	vm := acctest.Resource(t, workspace, address)
 	if vm.Values["status"] != "running" || vm.Values["provisioned"] != true || vm.Values["template"] != nil {
@@ -115,7 +116,7 @@ func TestAccVM_newKilled(t *testing.T) {
 		accounted(t, target, stranger)
 		check()
 	}
-	t.Logf("killed after each of %d changes", calls-1)
+	wantKills(t, calls-1, 4) // create, resize, start, mark as provisioned
 }
 
 // TestAccVM_newFaults: a user never notices an answer that is lost, nor a lock that cannot
@@ -165,7 +166,7 @@ func TestAccVM_diskFromImageKilled(t *testing.T) {
 		acctest.Must(t, workspace.Write(config(disk)))
 		acctest.MustRun(t, workspace, "plan", "-out", "update.plan")
 		if more = killedAt(t, target, workspace, proxy.Fault{Changes: true, Skip: skip}, "apply", "update.plan"); !more {
-			t.Logf("killed after each of %d changes", skip)
+			wantKills(t, skip, 2) // import, resize
 		}
 		acctest.MustRun(t, workspace, applyArgs...)
 		acctest.EmptyPlan(t, workspace)

@@ -105,7 +105,7 @@ func TestAccVM_restoreKilled(t *testing.T) {
 		accounted(t, target, stranger)
 		check()
 	}
-	t.Logf("killed after each of %d calls", calls-1)
+	wantKills(t, calls-1, 10) // Reads count too.
 }
 
 // TestAccVM_restoreFaults: an answer that is lost makes no second VM, and a restoration that

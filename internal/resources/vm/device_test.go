@@ -49,7 +49,9 @@ func (d *device) apply(t *testing.T, config block) {
 	if d.State != nil {
 		d.Refresh(t)
 	}
-	waits := func(said *tfprotov6.Diagnostic) bool { return said.Summary == "Changes are pending until the VM is rebooted" }
+	waits := func(said *tfprotov6.Diagnostic) bool {
+		return said.Summary == "Changes are pending until the VM is rebooted"
+	}
 	if diagnostics := slices.DeleteFunc(d.try(t, config), waits); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
 	}
