@@ -168,7 +168,7 @@ func (d *vmDraft) refuseAbsent(at path.Path, volid, node string, shared bool) {
 	if !shared {
 		detail = fmt.Sprintf("Storage %q is not shared: an image has to be on the VM's own node. Put it on %s, or on a shared storage.", storage, node)
 	}
-	detail += " If a proxmox_image creates it, refer to its volume_id; one of another provider configuration has to be applied first (-target)."
+	detail += " If a proxmox_image creates it, refer to its volume_id."
 	d.Diags.AddAttributeError(at, fmt.Sprintf("There is no image %s on node %s", volid, node), detail)
 }
 
