@@ -35,17 +35,17 @@ func TestApplyOutcomes(t *testing.T) {
 		fails     bool
 		warns     string
 	}{
-		"well":                            {guest: known, first: true, finished: true},
-		"with a failed task":              {guest: known, first: true, err: failed, fails: true},
-		"cancelled in a clone":            {guest: known, first: true, cancelled: true, err: context.Canceled, warns: "interrupted"},
-		"cancelled before there is an id": {first: true, cancelled: true, err: context.Canceled, fails: true},
-		"cancelled in an update":          {guest: known, cancelled: true, err: context.Canceled, fails: true},
-		"after the deadline":              {guest: known, first: true, err: fmt.Errorf("clone: %w", context.DeadlineExceeded), warns: "timed out after"},
-		"too late for an id":              {first: true, err: context.DeadlineExceeded, fails: true},
-		"too late in an update":           {guest: known, err: context.DeadlineExceeded, fails: true},
-		"a wait that times out":                 {guest: known, first: true, onTimeout: "warn", err: waited, warns: "timed out waiting for the guest agent"},
-		"the last write fails":            {guest: known, first: true, onTimeout: OnTimeoutFail, err: &lastWriteError{proxmox.KindVM, failed}, warns: "marker"},
-		"a wait that times out, not allowed":    {guest: known, first: true, onTimeout: OnTimeoutFail, err: waited, fails: true},
+		"well":                               {guest: known, first: true, finished: true},
+		"with a failed task":                 {guest: known, first: true, err: failed, fails: true},
+		"cancelled in a clone":               {guest: known, first: true, cancelled: true, err: context.Canceled, warns: "interrupted"},
+		"cancelled before there is an id":    {first: true, cancelled: true, err: context.Canceled, fails: true},
+		"cancelled in an update":             {guest: known, cancelled: true, err: context.Canceled, fails: true},
+		"after the deadline":                 {guest: known, first: true, err: fmt.Errorf("clone: %w", context.DeadlineExceeded), warns: "timed out after"},
+		"too late for an id":                 {first: true, err: context.DeadlineExceeded, fails: true},
+		"too late in an update":              {guest: known, err: context.DeadlineExceeded, fails: true},
+		"a wait that times out":              {guest: known, first: true, onTimeout: "warn", err: waited, warns: "timed out waiting for the guest agent"},
+		"the last write fails":               {guest: known, first: true, onTimeout: OnTimeoutFail, err: &lastWriteError{proxmox.KindVM, failed}, warns: "marker"},
+		"a wait that times out, not allowed": {guest: known, first: true, onTimeout: OnTimeoutFail, err: waited, fails: true},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -152,8 +152,9 @@ func (c *Checker) checkVMID(ctx context.Context) {
 	}
 	id := d.Config.Integer("vmid")
 	if !c.Bounds.Contains(id) {
-		d.Diags.AddAttributeError(settings.At("vmid"), fmt.Sprintf("vmid %d is outside the provider's vmid_range", id),
-			fmt.Sprintf("Guests are only created inside vmid_range, %s. Choose a VMID within it, or omit vmid to get the next free one.", c.Bounds))
+		d.Diags.AddAttributeError(settings.At("vmid"), fmt.Sprintf("vmid %d is outside the range", id),
+			fmt.Sprintf("The provider only creates guests inside its vmid_range, and templates inside its template_range: here %s. "+
+				"Choose a VMID within it, or omit vmid to get the next free one.", c.Bounds))
 		return
 	}
 	free, err := c.Client.Cluster.VMIDFree(ctx, id)
