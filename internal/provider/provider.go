@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
 	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/moves"
 	"terraform-provider-proxmox/internal/framework/packed"
 	"terraform-provider-proxmox/internal/proxmox"
 )
@@ -59,7 +60,7 @@ func ServeAsPlugin(ctx context.Context, version string) tfprotov6.ProviderServer
 }
 
 func serve(ctx context.Context, p provider.Provider) tfprotov6.ProviderServer {
-	return &server{Server: packed.Serve(ctx, p)}
+	return &server{Server: moves.Serve(ctx, packed.Serve(ctx, p))}
 }
 
 // Metadata names the provider: the prefix of its types.
