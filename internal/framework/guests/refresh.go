@@ -128,6 +128,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	}
 	f.findPool(ctx, state)
 	state.Put(r.Object(f.kind.Table, "", f.State.Object()))
+	f.nameUnnamed(state)
 	if f.Inherited {
 		f.kind.inherit(state, config, settings.IsNull)
 	}

@@ -90,7 +90,9 @@ func (a *vmApply) compare(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, er
 	if err != nil {
 		return proxmox.ConfigUpdate{}, err
 	}
-	a.writePassword(&update)
+	if !a.keepsPassword {
+		a.writePassword(&update)
+	}
 	if a.withoutUpgrade {
 		delete(update.Set, upgradeKey)
 	}

@@ -13,6 +13,8 @@ type vmApply struct {
 	*guests.Apply
 	seed       seedWork
 	reinstalls reinstalls
+	// keepsPassword is set where the configured password is taken for that of an imported VM.
+	keepsPassword bool
 	// withoutUpgrade is set once the node turned out not to know ciupgrade.
 	withoutUpgrade bool
 	// writesDrive is whether the last write sets a CD-ROM drive.

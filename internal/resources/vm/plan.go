@@ -54,6 +54,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	d.planHeld(r.Data)
 	if d.NeedsCheck() {
 		d.checkSettings()
+		d.warnOfImportedPassword(ctx, req.Private)
 		r.CheckNodes(begun, func() {
 			if c := r.NewChecker(ctx, begun, d.scope(), d.storages()); c != nil {
 				d.check(ctx, c)

@@ -34,6 +34,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 	state.Values["status"] = types.StringValue(shownStatus(state.Text("status"), state))
 	noteReinstall(ctx, f)
+	noteImportedPassword(ctx, f)
 	readInherited(f, state)
 	readCloudInitDrive(state, f.Look.Config)
 	readSeed(ctx, f, state)

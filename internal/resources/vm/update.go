@@ -16,6 +16,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		return
 	}
 	a := &vmApply{Apply: begun, seed: seedWork{note: note}, reinstalls: loadReinstalls(ctx, req.Private, &resp.Diagnostics)}
+	a.keepsPassword = keepsImportedPassword(ctx, a.Config, a.Applied, req.Private, &resp.Diagnostics)
 	a.reinstalls.decide(a.Config, a.Plan, a.State)
 	finished := a.Run(ctx, func(ctx context.Context) error {
 		if err := a.checkHeldFree(ctx); err != nil {
