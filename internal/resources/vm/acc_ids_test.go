@@ -76,7 +76,7 @@ func TestAccVM_idsAreNotReused(t *testing.T) {
 				workspace := target.Workspace(t)
 				acctest.Must(t, workspace.Write(withPool(target, test.pool)+vmBlock("test", target, "acc-reuse", `power = "stopped"`)))
 				output := acctest.MustRun(t, workspace, "apply", "-auto-approve")
-				warned := strings.Contains(output, "ids may be used again")
+				warned := strings.Contains(output, "destroyed guests may be reused")
 				if warned != test.again {
 					t.Errorf("warned: %t\n%s", warned, output)
 				}

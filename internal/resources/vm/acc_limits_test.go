@@ -75,7 +75,7 @@ func TestAccVM_crowdedStorage(t *testing.T) {
 		t.Fatal(err, output)
 	}
 	said(t, output, fmt.Sprintf("%d added", number))
-	if strings.Contains(output, "got lock request timeout") || strings.Contains(output, "held the lock") {
+	if strings.Contains(output, "got lock request timeout") || strings.Contains(output, "another operation's lock") {
 		t.Errorf("a lock was shown:\n%s", output)
 	}
 	refused := target.Lab.Faults().Refused(storage)

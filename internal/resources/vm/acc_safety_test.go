@@ -202,7 +202,7 @@ func TestAccVM_takenOverUpdate(t *testing.T) {
 	if err == nil {
 		t.Errorf("the stranger was taken for ours:\n%s", output)
 	}
-	said(t, output, fmt.Sprint(vmidOf(vm)), "not the provider's own", "it carries no marker")
+	said(t, output, fmt.Sprint(vmidOf(vm)), "not managed by this provider", "it carries no marker")
 	check()
 }
 

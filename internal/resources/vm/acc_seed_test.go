@@ -287,7 +287,7 @@ func TestAccVM_seedRefused(t *testing.T) {
 	workspace := target.Workspace(t)
 	for name, test := range map[string]struct{ lines, says string }{
 		"bad YAML":                  {seedLine("seeds", "#cloud-config\na: [b\n"), "not YAML"},
-		"a storage of disks":        {seedLine(target.LocalStorage(t, false), seedUser), "holds no ISO images"},
+		"a storage of disks":        {seedLine(target.LocalStorage(t, false), seedUser), "does not allow ISO images"},
 		"beside cloud_init":         {seedLine("seeds", seedUser) + "\ncloud_init = { user = \"ops\" }", "cloud_init"},
 		"in a disk's slot":          {seedLine("seeds", seedUser, `slot = "scsi0"`), "scsi0 is a disk"},
 		"twice in a slot":           {seedLine("seeds", seedUser, `slot = "ide0"`) + "\ncdrom = { ide0 = { volume_id = \"none\" } }", "both"},

@@ -117,7 +117,7 @@ func TestNewRefused(t *testing.T) {
 		"no storage":                 {scsi0(block{"size_gib": 1.0}), "The new volume needs a storage"},
 		"neither size nor image":     {scsi0(block{"storage": "local-lvm"}), "needs a size"},
 		"no such image":              {scsi0(block{"storage": "local-lvm", "import_from": "local:import/other.qcow2"}), "There is no image local:import/other.qcow2 on node pve1"},
-		"a storage without images":   {scsi0(block{"storage": "local-lvm", "import_from": "seeds:import/x.qcow2"}), `Storage "seeds" holds no images for import`},
+		"a storage without images":   {scsi0(block{"storage": "local-lvm", "import_from": "seeds:import/x.qcow2"}), `Storage "seeds" does not allow images for import`},
 		"larger than the disk":       {scsi0(block{"storage": "local-lvm", "import_from": image, "size_gib": 2.0}), "size_gib = 3"},
 		"a linked clone":             {fresh(block{"linked_clone": true}), "linked_clone needs a template"},
 		"an image and a volume":      {scsi0(block{"import_from": image, "attach": "local-lvm:vm-20000-disk-0"}), "are mutually exclusive"},
