@@ -43,11 +43,11 @@ func (b *bare) awaitAgent(ctx context.Context, vmid int) error {
 // reinstall copies the template's disk, swaps it in, grows it and deletes the old one.
 func (b *bare) reinstall(ctx context.Context, vmid int) error {
 	config := bareVM(vmid) + "/config"
-	source := fmt.Sprintf("shared-nfs:%[1]d/base-%[1]d-disk-0.qcow2", template)
+	source := fmt.Sprintf("shared-nfs:%[1]d/base-%[1]d-disk-0.raw", template)
 	return cmp.Or(
 		b.task(ctx, http.MethodPost, config, url.Values{"sata5": {storage + ":0,import-from=" + source}}),
 		b.stop(ctx, vmid),
-		b.call(ctx, http.MethodPut, config, url.Values{"delete": {"sata5"}, "scsi0": {fmt.Sprintf("%s:vm-%d-disk-1", storage, vmid)}}, nil),
+		b.call(ctx, http.MethodPut, config, url.Values{"delete": {"sata5"}, "scsi0": {fmt.Sprintf("%s:%d/vm-%[2]d-disk-1.raw", storage, vmid)}}, nil),
 		b.task(ctx, http.MethodPut, bareVM(vmid)+"/resize", url.Values{"disk": {"scsi0"}, "size": {"5G"}}),
 		b.task(ctx, http.MethodPost, bareVM(vmid)+"/status/start", url.Values{}),
 		b.task(ctx, http.MethodPost, config, url.Values{"delete": {"unused0"}}),
