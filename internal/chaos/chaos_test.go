@@ -258,7 +258,7 @@ func (c *trial) keep(state cli.State) {
 // giveUp takes the data volume out of what is kept, once it was destroyed with its
 // container and the provider says so.
 func (c *trial) giveUp() {
-	if !strings.Contains(c.output, "a volume that is to be kept is gone") {
+	if !strings.Contains(c.output, "a volume in reinstall.keep is missing") {
 		return
 	}
 	if c.kept != "" {
