@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
+	"terraform-provider-proxmox/internal/framework/moves"
 	"terraform-provider-proxmox/internal/framework/packed"
 )
 
@@ -29,7 +30,7 @@ type Diagnostics []*tfprotov6.Diagnostic
 func New(t testing.TB, p provider.Provider) *Server {
 	t.Helper()
 
-	server := packed.Serve(t.Context(), p)
+	server := moves.Serve(t.Context(), packed.Serve(t.Context(), p))
 	schemas, err := server.GetProviderSchema(t.Context(), &tfprotov6.GetProviderSchemaRequest{})
 	Must(t, err)
 	if errors := Diagnostics(schemas.Diagnostics).Errors(); len(errors) != 0 {
