@@ -64,7 +64,7 @@ func TestAccContainer_version(t *testing.T) {
 		if (err != nil) != refused {
 			t.Errorf("%s: %v\n%s", version, err, output)
 		}
-		if refused && !strings.Contains(acctest.Unwrap(output+err.Error()), "PVE 8.4 does not know") {
+		if refused && !strings.Contains(acctest.Unwrap(output+err.Error()), "PVE 8.4 does not support") {
 			t.Errorf("%s: %v", version, err)
 		}
 		if !refused {

@@ -173,7 +173,7 @@ func TestAccContainer_reinstallBroken(t *testing.T) {
 			acctest.Must(t, workspace.Write(renewed(target)))
 			output, err := workspace.Run(context.Background(), "apply", "-auto-approve")
 			// The last write alone is made up for: the container is in the state, and runs.
-			if warned := strings.Contains(acctest.Unwrap(output), "its marker still says so"); (err == nil) != (call.name == "finishing") || warned != (err == nil) {
+			if warned := strings.Contains(acctest.Unwrap(output), "its marker could not be updated"); (err == nil) != (call.name == "finishing") || warned != (err == nil) {
 				t.Fatalf("the apply ended with %v:\n%s", err, output)
 			}
 			if fault.Hits() == 0 {

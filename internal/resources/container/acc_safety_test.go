@@ -92,7 +92,7 @@ func TestAccContainer_markerLost(t *testing.T) {
 	byHand(t, target, vmid, byhand.Params{"description": "mine now"})
 	acctest.Must(t, workspace.Write(block(target, oldTemplate, fmt.Sprintf(network, 2))))
 	output, err := workspace.Run(context.Background(), "apply", "-auto-approve")
-	if err == nil || !strings.Contains(acctest.Unwrap(output+err.Error()), "has lost its marker and is not changed") {
+	if err == nil || !strings.Contains(acctest.Unwrap(output+err.Error()), "it has lost its marker") {
 		t.Errorf("got %v\n%s", err, output)
 	}
 	if got := config(t, target, vmid)["cores"]; got != "1" {

@@ -41,20 +41,20 @@ const guideHead = `---
 page_title: "Settings of a container"
 subcategory: "Guests"
 description: |-
-  What becomes of each setting of proxmox_container: removed, changed while the container runs.
+  What happens to each setting of proxmox_container when it is removed, or changed while the container runs.
 ---
 
 # Settings of a container
 
-This page is generated from the table that ` + "`proxmox_container`" + ` works by.
+This page is generated from the settings table of ` + "`proxmox_container`" + `.
 
-**What is said.** The plan and the state of a guest hold what its configuration says. What was applied from the configuration and is no longer in it returns to what the third column says. What was set by hand and is not configured stays as it is, and never shows as a difference. All that a guest has is in the data source ` + "`proxmox_container`" + `.
+**Omitted and removed settings.** The plan and the state contain only what you configure. A setting that you remove from the configuration is reset to the value in the third column. A setting that was changed by hand and is not configured stays as it is, and causes no diff. The data source ` + "`proxmox_container`" + ` returns all settings.
 
-Of ` + "`mount_points`, `network` and `passthrough`" + ` the configuration names the slots that it is about; all others stay as they are.
+In ` + "`mount_points`" + `, ` + "`network`" + ` and ` + "`passthrough`" + `, only the slots that you list are managed.
 
-**Running.** "At once" takes effect in a running container. What waits for its next start is named by ` + "`reboot_required`" + ` with PVE's keys, and ` + "`reboot = \"auto\"`" + ` restarts the container for it, which the plan announces.
+**Changing a running container.** "At once" takes effect without a reboot. Other changes are pending until the next start: ` + "`reboot_required`" + ` lists the pending PVE keys, and ` + "`reboot = \"auto\"`" + ` reboots the container, which the plan announces.
 
-**Moved, grown.** Volumes grow in place, at any time. They move to another storage while the container is stopped, for which ` + "`reboot = \"auto\"`" + ` stops one that runs and starts it again.
+**Moving and growing volumes.** Volumes grow in place at any time. They move to another storage only while the container is stopped; with ` + "`reboot = \"auto\"`" + ` the apply stops it and starts it again.
 
-**root@pam.** What only root@pam may set, signed in by password, is refused in the plan for everybody else.
+**root@pam.** Some settings require root@pam logged in with a password. The plan rejects them for all other credentials.
 `

@@ -129,7 +129,7 @@ func TestUnknownVolumes(t *testing.T) {
 	if want := []string{"mp1=l:vm-1-disk-2,mp=/b", "unused0=l:vm-1-disk-3"}; !slices.Equal(unknown.Disks, want) {
 		t.Errorf("got %v, want %v", unknown.Disks, want)
 	}
-	for _, want := range []string{"still its own: unused0=", "put there: mp1=", "to detach it is not enough"} {
+	for _, want := range []string{"it still owns: unused0=", "nor the configuration: mp1=", "detaching it is not enough"} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("%q is not said: %v", want, err)
 		}

@@ -51,7 +51,7 @@ func TestRowsOfPVE9(t *testing.T) {
 		maps.Copy(config, row.configured)
 		for what, each := range map[string]*protocol.Resource{"a new one": lab.Manage(t, "proxmox_container"), "one that there is": guest} {
 			plan, diagnostics := each.Plan(t, config)
-			if plan != nil || !strings.Contains(diagnostics.String(), "PVE 8.4 does not know "+name) {
+			if plan != nil || !strings.Contains(diagnostics.String(), "PVE 8.4 does not support "+name) {
 				t.Errorf("%s of %s is planned: %s", name, what, diagnostics)
 			}
 		}
