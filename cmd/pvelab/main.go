@@ -1,8 +1,8 @@
-// Command pvelab plays a small Proxmox VE cluster on this machine: the HTTPS API
+// Command pvelab simulates a small Proxmox VE cluster on this machine: the HTTPS API
 // of its nodes, with guests, tasks, permissions and faults, all in memory. It
 // prints the variables to export and serves until it is interrupted.
 //
-// "pvelab record" compares the lab's answers with those of a real node.
+// "pvelab record" compares the lab's responses with those of a real node.
 package main
 
 import (
@@ -24,7 +24,7 @@ import (
 const (
 	// templateVMID is the default lab's first template.
 	templateVMID = "9000"
-	// vmidRange is where the lab suggests to make guests.
+	// vmidRange is where the lab suggests to create guests.
 	vmidRange = "20000-20999"
 	// guestPool is the one that the lab has for guests and their ids.
 	guestPool = "terraform"
@@ -88,19 +88,25 @@ func run(ctx context.Context, args []string, out, messages io.Writer) (err error
 func parse(args []string, messages io.Writer) (pvelab.Options, error) {
 	flags := flag.NewFlagSet("pvelab", flag.ContinueOnError)
 	flags.SetOutput(messages)
-	nodes := flags.Int("nodes", 3, "number of nodes, pve1 and so on; 1 is a node without a cluster")
-	templates := flags.Bool("templates", true, "furnish the lab with the VM templates 9000 and 9001")
-	speed := flags.Float64("speed", 10, "how many times faster than PVE tasks run")
-	version := flags.String("version", "9.2", "the version to play: 9.2 or 8.4")
-	listen := flags.String("listen", "127.0.0.1:8006", "address of the first node; the others take free ports of the same host")
+	flags.Usage = func() {
+		_, _ = fmt.Fprintln(messages, "Usage: pvelab [flags]\n\n"+
+			"Simulates a Proxmox VE cluster in memory. Prints the environment variables to export, then\n"+
+			"serves until Ctrl-C. \"pvelab record\" compares the simulator with a real node.\n\nFlags:")
+		flags.PrintDefaults()
+	}
+	nodes := flags.Int("nodes", 3, "number of nodes, named pve1, pve2 and so on; 1 is a standalone node")
+	templates := flags.Bool("templates", true, "create the VM templates 9000 and 9001")
+	speed := flags.Float64("speed", 10, "how many times faster tasks run than on a real node")
+	version := flags.String("version", "9.2", "Proxmox VE version to simulate: 9.2 or 8.4")
+	listen := flags.String("listen", "127.0.0.1:8006", "address that the first node listens on; the others use free ports on the same host")
 	if err := flags.Parse(args); err != nil {
 		return pvelab.Options{}, err
 	}
 	if flags.NArg() > 0 {
-		return pvelab.Options{}, fmt.Errorf("unexpected argument %q", flags.Arg(0))
+		return pvelab.Options{}, fmt.Errorf("unexpected argument %q: the only subcommand is \"record\"; see --help", flags.Arg(0))
 	}
 	if *nodes < 1 || *nodes > maxNodes {
-		return pvelab.Options{}, fmt.Errorf("--nodes is between 1 and %d", maxNodes)
+		return pvelab.Options{}, fmt.Errorf("--nodes must be between 1 and %d", maxNodes)
 	}
 	o := pvelab.Options{
 		Version: *version, Standalone: *nodes == 1, Listen: *listen, Speed: *speed, NoTemplates: !*templates,

@@ -44,13 +44,13 @@ type subject struct {
 // endpoint and nowhere else: neither without TLS nor where an answer leads.
 func newSubject(endpoint, tokenID, secret string, ca []byte, values map[string]string) (subject, error) {
 	if !strings.HasPrefix(endpoint, "https://") {
-		return subject{}, errors.New("the endpoint must begin with https://")
+		return subject{}, errors.New("PROXMOX_ENDPOINT must begin with https://")
 	}
 	settings := &tls.Config{MinVersion: tls.VersionTLS12}
 	if len(ca) > 0 {
 		settings.RootCAs = x509.NewCertPool()
 		if !settings.RootCAs.AppendCertsFromPEM(ca) {
-			return subject{}, errors.New("the CA holds no certificate")
+			return subject{}, errors.New("PROXMOX_CA_FILE contains no PEM certificate")
 		}
 	}
 	return subject{
@@ -69,11 +69,13 @@ func record(ctx context.Context, args []string, getenv func(string) string, out,
 	flags := flag.NewFlagSet("pvelab record", flag.ContinueOnError)
 	flags.SetOutput(messages)
 	flags.Usage = func() {
-		_, _ = fmt.Fprintln(messages, "pvelab record [--out FILE]: compares the lab with the node of PROXMOX_ENDPOINT, PROXMOX_TOKEN_ID,\n"+
-			"PROXMOX_TOKEN_SECRET, PROXMOX_CA_FILE, PROXMOX_NODE and PROXMOX_TEMPLATE_VMID. It only reads.")
+		_, _ = fmt.Fprintln(messages, "Usage: pvelab record [--out FILE]\n\n"+
+			"Sends the same GET requests to a real node and to the lab, and lists where the responses differ\n"+
+			"in structure. It changes nothing. Set PROXMOX_ENDPOINT, PROXMOX_TOKEN_ID, PROXMOX_TOKEN_SECRET,\n"+
+			"PROXMOX_NODE and PROXMOX_TEMPLATE_VMID, and PROXMOX_CA_FILE for a private CA.\n\nFlags:")
 		flags.PrintDefaults()
 	}
-	file := flags.String("out", "", "file for both answers of each request, a line of JSON each")
+	file := flags.String("out", "", "write both responses to each request to this file, as JSON Lines")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -115,7 +117,7 @@ func realNode(getenv func(string) string) (subject, error) {
 		}
 	}
 	if len(missing) > 0 {
-		return subject{}, fmt.Errorf("set %s", strings.Join(missing, ", "))
+		return subject{}, fmt.Errorf("missing environment variables: set %s", strings.Join(missing, ", "))
 	}
 	var ca []byte
 	if file := getenv("PROXMOX_CA_FILE"); file != "" {
@@ -138,10 +140,10 @@ func labNode(lab *pvelab.Lab) (subject, error) {
 func (s subject) version(ctx context.Context) (string, error) {
 	found, err := s.ask(ctx, "/version")
 	if err != nil {
-		return "", fmt.Errorf("ask the node for its version: %w", err)
+		return "", fmt.Errorf("cannot read the node's version: %w", err)
 	}
 	if found.Status != http.StatusOK {
-		return "", fmt.Errorf("ask the node for its version: it answers %d", found.Status)
+		return "", fmt.Errorf("cannot read the node's version: HTTP status %d", found.Status)
 	}
 	data, _ := found.Data.(map[string]any)
 	if release, _ := data["release"].(string); strings.HasPrefix(release, "8.") {
@@ -152,7 +154,7 @@ func (s subject) version(ctx context.Context) (string, error) {
 
 // run asks both for every path.
 func (r *recording) run(ctx context.Context, version string, paths []string) error {
-	_, _ = fmt.Fprintf(r.out, "The lab plays Proxmox VE %s.\n", version)
+	_, _ = fmt.Fprintf(r.out, "The lab simulates Proxmox VE %s.\n", version)
 	for _, template := range paths {
 		realPath, known := r.real.path(template)
 		if !known {
@@ -176,7 +178,7 @@ func (r *recording) run(ctx context.Context, version string, paths []string) err
 			return err
 		}
 	}
-	_, err := fmt.Fprintf(r.out, "%d requests: %d alike, %d not; %d are left out, whose paths name what is not known here.\n",
+	_, err := fmt.Fprintf(r.out, "%d requests: %d match, %d differ; %d skipped because their paths need an unknown id.\n",
 		r.same+r.differing, r.same, r.differing, r.skipped)
 	return err
 }
@@ -231,7 +233,7 @@ func (s subject) ask(ctx context.Context, path string) (answer, error) {
 func (r *recording) compare(template string, real, lab answer) {
 	var found []string
 	if real.Status != lab.Status {
-		found = append(found, "the node answers "+strconv.Itoa(real.Status)+", the lab "+strconv.Itoa(lab.Status))
+		found = append(found, "the node responds with status "+strconv.Itoa(real.Status)+", the lab with "+strconv.Itoa(lab.Status))
 	} else {
 		found = differences("data", formOf(real.Data), formOf(lab.Data))
 	}

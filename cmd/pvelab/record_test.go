@@ -63,10 +63,10 @@ func TestRecord(t *testing.T) {
 // checkRecord wants most to be alike, and the cluster to be told from none.
 func checkRecord(t *testing.T, version, out string) {
 	t.Helper()
-	if !strings.Contains(out, "plays Proxmox VE "+version) || !strings.Contains(out, "GET /cluster/status\n") || strings.Contains(out, "GET /version\n") {
+	if !strings.Contains(out, "simulates Proxmox VE "+version) || !strings.Contains(out, "GET /cluster/status\n") || strings.Contains(out, "GET /version\n") {
 		t.Errorf("it says\n%s", out)
 	}
-	if !regexp.MustCompile(`(?m)^\d\d+ requests: \d\d+ alike, \d not; \d+ are left out`).MatchString(out) {
+	if !regexp.MustCompile(`(?m)^\d\d+ requests: \d\d+ match, \d differ; \d+ skipped`).MatchString(out) {
 		t.Errorf("it ends\n%s", out)
 	}
 }
@@ -121,7 +121,7 @@ func TestTokenStaysWithItsEndpoint(t *testing.T) {
 	if err := os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: leading.Certificate().Raw}), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for endpoint, want := range map[string]string{plain.URL: "https://", leading.URL: "answers 307"} {
+	for endpoint, want := range map[string]string{plain.URL: "https://", leading.URL: "HTTP status 307"} {
 		env := map[string]string{
 			"PROXMOX_ENDPOINT": endpoint, "PROXMOX_TOKEN_ID": "a@pve!ci", "PROXMOX_TOKEN_SECRET": "x", "PROXMOX_CA_FILE": ca,
 			"PROXMOX_NODE": "pve1", "PROXMOX_TEMPLATE_VMID": templateVMID,
