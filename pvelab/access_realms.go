@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"terraform-provider-proxmox/pvelab/internal/apischema"
 )
 
 const realmFile = "domains.cfg"
@@ -103,7 +105,7 @@ func checkRealm(c *call, id string, conf params) error {
 	}
 	if sync := conf.str("sync-defaults-options"); sync != "" {
 		const name = "sync-defaults-options"
-		options, err := parsePropertyAt(propertyFormats["realm-sync-options"], sync, name, c.lab.release.version)
+		options, err := apischema.ParsePropertyString(apischema.PropertyFormats()["realm-sync-options"], sync, name, c.lab.release.dialect())
 		if err != nil {
 			return err
 		}

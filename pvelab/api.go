@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"terraform-provider-proxmox/pvelab/internal/apischema"
 )
 
 const (
@@ -259,10 +261,10 @@ func (l *Lab) runLocked(c *call, rt *route, values map[string]string, raw map[st
 	return resp
 }
 
-func (l *Lab) dispatch(c *call, rt *route, values map[string]string, raw map[string]any) (any, *method, error) {
-	var m *method
+func (l *Lab) dispatch(c *call, rt *route, values map[string]string, raw map[string]any) (any, *apischema.Method, error) {
+	var m *apischema.Method
 	if rt != nil {
-		m = l.schema.methods[rt.method+" "+rt.template]
+		m = l.schema.Methods[rt.method+" "+rt.template]
 	}
 	if m == nil {
 		return nil, nil, notImplemented(c)
@@ -279,9 +281,9 @@ func (l *Lab) dispatch(c *call, rt *route, values map[string]string, raw map[str
 	if err := l.proxy(c, m, raw); err != nil {
 		return nil, nil, err
 	}
-	var err error
-	if c.params, err = m.verify(raw); err != nil {
-		return nil, nil, err
+	var failed map[string]string
+	if c.params, failed = m.Verify(raw); failed != nil {
+		return nil, nil, badParams(failed)
 	}
 	if err := c.needQuorum(rt); err != nil {
 		return nil, nil, err
@@ -313,7 +315,7 @@ func mergePath(values map[string]string, raw map[string]any) error {
 }
 
 // proxy decides which node runs the call.
-func (l *Lab) proxy(c *call, m *method, raw map[string]any) error {
+func (l *Lab) proxy(c *call, m *apischema.Method, raw map[string]any) error {
 	if m.ProxyTo == "" {
 		return nil
 	}

@@ -37,7 +37,7 @@ func (l *Lab) routeBackupJobs() {
 
 // showBackupJob shows property strings as the objects that PVE makes of them.
 func showBackupJob(c *call, _ string, shown map[string]any) {
-	props := c.lab.schema.methods["POST /cluster/backup"].Parameters.Properties
+	props := c.lab.schema.Methods["POST /cluster/backup"].Parameters.Properties
 	for _, name := range words("fleecing performance prune-backups") {
 		if v, ok := shown[name].(string); ok {
 			shown[name] = c.lab.asObject(props[name], v)
@@ -53,7 +53,7 @@ func checkBackupJob(c *call, _ string, conf params) error {
 	if c.method == http.MethodPut && len(c.params) == 1 {
 		return fail("no options specified")
 	}
-	props := c.lab.schema.methods["PUT /cluster/backup/{id}"].Parameters.Properties
+	props := c.lab.schema.Methods["PUT /cluster/backup/{id}"].Parameters.Properties
 	for _, name := range c.params.list("delete") {
 		if props[name] == nil || slices.Contains(words("id schedule enabled delete"), name) {
 			return inLock(badParams(map[string]string{"delete": "unknown option '" + name + "'"}))

@@ -3,6 +3,8 @@ package pvelab
 import (
 	"slices"
 	"strings"
+
+	"terraform-provider-proxmox/pvelab/internal/apischema"
 )
 
 // defaultMACPrefix is that of the makers of PVE; it is never kept.
@@ -14,7 +16,7 @@ var textOptions = words("bwlimit location max_workers")
 
 func optionsRead(c *call) (any, error) {
 	l := c.lab
-	props := l.schema.methods["PUT /cluster/options"].Parameters.Properties
+	props := l.schema.Methods["PUT /cluster/options"].Parameters.Properties
 	out := map[string]any{"mac_prefix": defaultMACPrefix, "description": ""}
 	for name, value := range l.clusterState.options {
 		out[name] = l.showOption(name, props[name], value)
@@ -31,7 +33,7 @@ func optionsRead(c *call) (any, error) {
 }
 
 // showOption shows a property string as an object, tags as a list.
-func (l *Lab) showOption(name string, p *property, value string) any {
+func (l *Lab) showOption(name string, p *apischema.Property, value string) any {
 	switch {
 	case name == "description":
 		return asNotes(value)
@@ -57,12 +59,9 @@ func sortedTags(value string) []string {
 
 // asObject is a property string as the object that PVE makes of it. Booleans become
 // numbers in it, numbers stay texts.
-func (l *Lab) asObject(p *property, value string) map[string]any {
-	keys := p.Format.Keys
-	if keys == nil {
-		keys = propertyFormats[baseFormat(p.Format.Name)]
-	}
-	pairs, _ := parsePropertyAt(keys, value, "", l.release.version) // It was verified.
+func (l *Lab) asObject(p *apischema.Property, value string) map[string]any {
+	keys := p.Format.Properties()
+	pairs, _ := apischema.ParsePropertyString(keys, value, "", l.release.dialect()) // It was verified.
 	out := map[string]any{}
 	for name, value := range pairs {
 		out[name] = value

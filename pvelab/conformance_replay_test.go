@@ -166,7 +166,7 @@ func (r *replay) compareHeaders(c *comparison, e *exchange, got labAnswer, endpo
 	if want := e.Headers["Content-Type"]; got.contentType != want {
 		c.differ("Content-Type", "%q, not %q", got.contentType, want)
 	}
-	m := r.lab.schema.methods[endpoint]
+	m := r.lab.schema.Methods[endpoint]
 	closes := e.Headers["Connection"] == "close" || m != nil && m.Protected == 1
 	if got.closes != closes {
 		c.differ("Connection", "closes: %v, not %v", got.closes, closes)

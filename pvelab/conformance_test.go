@@ -113,7 +113,7 @@ func (v *versionRun) judge(t *testing.T, topicID string, results []result) {
 func everyMethod(t *testing.T, version string) *router {
 	t.Helper()
 	r := newRouter()
-	for _, m := range schemaOf(t, version).methods {
+	for _, m := range schemaOf(t, version).Methods {
 		r.add(&route{method: m.Method, template: m.Path, segments: splitPath(m.Path)})
 	}
 	return r

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"terraform-provider-proxmox/pvelab/internal/apischema"
 )
 
 func (l *Lab) routeFirewallOptions(scope string, at firewallAt) {
@@ -14,9 +16,9 @@ func (l *Lab) routeFirewallOptions(scope string, at firewallAt) {
 }
 
 // optionProperties are a scope's options by name.
-func (c *call) optionProperties(scope string) map[string]*property {
-	out := map[string]*property{}
-	for k, p := range c.lab.schema.methods["PUT "+scope+"/options"].Parameters.Properties {
+func (c *call) optionProperties(scope string) map[string]*apischema.Property {
+	out := map[string]*apischema.Property{}
+	for k, p := range c.lab.schema.Methods["PUT "+scope+"/options"].Parameters.Properties {
 		if !slices.Contains(words("node vmid delete digest"), k) {
 			out[k] = p
 		}

@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"terraform-provider-proxmox/pvelab/internal/formats"
 )
 
 // routeFirewallNames routes what gives names to addresses: aliases and IP sets,
@@ -59,7 +61,7 @@ func (s *firewallScope) aliasCreate(c *call) (any, error) {
 
 func newAlias(name string, p params) firewallEntry {
 	cidr := withoutHostMask(p.str("cidr"))
-	alias := firewallEntry{"name": name, "cidr": cidr, "ipversion": ipVersion(cidr), "comment": p.str("comment")}
+	alias := firewallEntry{"name": name, "cidr": cidr, "ipversion": formats.IPVersion(cidr), "comment": p.str("comment")}
 	storeComment(alias)
 	return alias
 }
@@ -287,11 +289,4 @@ func withoutHostMask(cidr string) string {
 		return strings.TrimSuffix(cidr, "/128")
 	}
 	return strings.TrimSuffix(cidr, "/32")
-}
-
-func ipVersion(cidr string) string {
-	if strings.Contains(cidr, ":") {
-		return "6"
-	}
-	return "4"
 }

@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"terraform-provider-proxmox/pvelab/internal/formats"
 )
 
 // ruleTypes are the kinds of rules that a place takes.
@@ -17,7 +19,6 @@ var (
 	icmpProtocols      = words("icmp 1 icmpv6 ipv6-icmp 58")
 	guestIfaceRE       = regexp.MustCompile(`^net\d+$`)
 	setNameRE          = regexp.MustCompile(`^\+(?:guest/|dc/|sdn/)?([A-Za-z][A-Za-z0-9_-]+)$`)
-	aliasNameRE        = regexp.MustCompile(`^(guest/|dc/)?([A-Za-z][A-Za-z0-9_-]+)$`)
 )
 
 // mixed is what PVE says of a rule that is about both IPv4 and IPv6.
@@ -148,7 +149,7 @@ func (v *ruleCheck) ports() {
 			v.icmpType(proto, icmp)
 			continue
 		}
-		if err := checkPorts(v.rule[key], key == "dport" && icmp); err != nil {
+		if err := formats.CheckPorts(v.rule[key], key == "dport" && icmp); err != nil {
 			v.add(key, err.Error())
 		}
 		if proto == "" {
@@ -168,7 +169,7 @@ func (v *ruleCheck) icmpType(proto string, icmp bool) {
 	if v.rule["dport"] != "" {
 		v.add("icmp-type", "'icmp-type' cannot be specified together with 'dport'")
 	}
-	v4, v6 := slices.Contains(icmpTypes, kind), slices.Contains(icmpv6Types, kind)
+	v4, v6 := slices.Contains(formats.ICMPTypes, kind), slices.Contains(formats.ICMPv6Types, kind)
 	if proto == "icmp" && !v4 || (proto == "icmpv6" || proto == "ipv6-icmp") && !v6 {
 		v.add("icmp-type", "invalid icmp-type '"+kind+"' for proto '"+proto+"'")
 	}
@@ -180,7 +181,7 @@ func (v *ruleCheck) address(key string) {
 	if value == "" {
 		return
 	}
-	version, err := checkAddresses(value)
+	version, err := formats.CheckAddresses(value)
 	switch {
 	case err != nil:
 		v.add(key, err.Error())
@@ -230,7 +231,7 @@ func (v *ruleCheck) set(key, value string) {
 
 // aliasName takes apart what may be an alias's name.
 func aliasName(value string) (scope, name string, ok bool) {
-	m := aliasNameRE.FindStringSubmatch(value)
+	m := formats.AliasNameRE.FindStringSubmatch(value)
 	if m == nil {
 		return "", "", false
 	}

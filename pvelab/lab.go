@@ -1,10 +1,10 @@
-// Package pvelab is a stateful Proxmox VE in one process: the HTTPS API of a
-// small cluster with guests, storages, tasks, permissions and faults on demand, for
-// tests of whatever speaks to Proxmox VE.
+// Package pvelab simulates Proxmox VE in one process: the HTTPS API of a small
+// cluster with guests, storages, tasks, permissions and fault injection, for testing
+// any client of Proxmox VE.
 //
-// [New] builds a [Lab], Start and Close run it. A test furnishes it with [Lab.Do], has
-// it misbehave with [Lab.Faults], drives its time with [Lab.Clock] and counts what it
-// was asked with [Lab.Counters].
+// [New] builds a [Lab], Start and Close run it. A test sets it up with [Lab.Do], injects
+// faults with [Lab.Faults], controls its time with [Lab.Clock] and counts requests
+// with [Lab.Counters].
 //
 // Its behaviour follows PVE's published API schema and recorded exchanges, never
 // a client's expectations: nothing here imports the client.
@@ -15,6 +15,9 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+
+	"terraform-provider-proxmox/pvelab/internal/apischema"
+	"terraform-provider-proxmox/pvelab/internal/formats"
 )
 
 // Options describe the cluster that New builds.
@@ -32,7 +35,7 @@ type Options struct {
 	Speed float64
 	// NoTemplates leaves out the VM templates 9000 and 9001.
 	NoTemplates bool
-	// Empty leaves out all that the default lab is furnished with: storages,
+	// Empty leaves out all that the default lab comes with: storages,
 	// templates, files, and the tokens named in Token.
 	Empty bool
 	// RootPassword is the password of root@pam. Default a random one.
@@ -44,7 +47,7 @@ type Options struct {
 type Lab struct {
 	opts    Options
 	release release
-	schema  *schema
+	schema  *apischema.Schema
 	router  *router
 	clock   *Clock
 	faults  *Faults
@@ -125,7 +128,7 @@ func (o *Options) fill() error {
 		o.Version = "9.2"
 	}
 	if _, known := releases[o.Version]; !known {
-		return fmt.Errorf("unknown version %q: the lab plays 9.2 and 8.4", o.Version)
+		return fmt.Errorf("unknown version %q: the lab simulates 9.2 and 8.4", o.Version)
 	}
 	if o.Standalone && len(o.Nodes) == 0 {
 		o.Nodes = []string{"pve1"}
@@ -137,8 +140,8 @@ func (o *Options) fill() error {
 		return fmt.Errorf("a standalone lab has one node, not %d", len(o.Nodes))
 	}
 	for _, n := range o.Nodes {
-		if !nodeNameRE.MatchString(n) {
-			return fmt.Errorf("%q is no node name", n)
+		if !formats.NodeNameRE.MatchString(n) {
+			return fmt.Errorf("invalid node name %q: use letters, digits and inner hyphens", n)
 		}
 	}
 	if o.Listen == "" {
@@ -151,7 +154,7 @@ func (o *Options) fill() error {
 		o.RootPassword = rand.Text()
 	}
 	if o.Speed < 0 {
-		return fmt.Errorf("speed %v is negative", o.Speed)
+		return fmt.Errorf("invalid speed %v: it must not be negative", o.Speed)
 	}
 	return nil
 }
@@ -196,13 +199,13 @@ func (l *Lab) RootPassword() string { return l.opts.RootPassword }
 // Nodes are the names of the cluster's nodes.
 func (l *Lab) Nodes() []string { return slices.Clone(l.opts.Nodes) }
 
-// Faults is the place to ask for misbehaviour.
+// Faults injects faults.
 func (l *Lab) Faults() *Faults { return l.faults }
 
 // Clock is the lab's time.
 func (l *Lab) Clock() *Clock { return l.clock }
 
-// Counters count what was asked of the lab.
+// Counters count the requests to the lab.
 func (l *Lab) Counters() *Counters { return l.counter }
 
 // locked runs one step of a task worker under the lab's lock.

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"terraform-provider-proxmox/pvelab/internal/apischema"
 )
 
 var (
@@ -152,9 +154,9 @@ func (o guestConfig) mountsVolume(volid string) bool {
 // noMount is the failure of parsing a mount point that is not set: PVE's parser
 // answers as for a call, its text apart.
 func noMount(key string) error {
-	errors := map[string]string{"volume": textMissing}
+	errors := map[string]string{"volume": apischema.TextMissing}
 	if key != "rootfs" && !unusedRE.MatchString(key) {
-		errors["mp"] = textMissing
+		errors["mp"] = apischema.TextMissing
 	}
 	return &apiError{status: 500, text: "format error", params: errors}
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"time"
+
+	"terraform-provider-proxmox/pvelab/internal/formats"
 )
 
 // node is a cluster node.
@@ -107,7 +109,7 @@ func nodeIndex(c *call) (any, error) {
 // cluster's own.
 func nodeCPUModels(*call) (any, error) {
 	out := []map[string]any{}
-	for _, model := range cpuModels {
+	for _, model := range formats.CPUModels {
 		out = append(out, map[string]any{"name": model, "custom": 0, "vendor": "default"})
 	}
 	return out, nil

@@ -249,7 +249,7 @@ func (k *objectKind) show(c *call, file *objectFile, id string) map[string]any {
 }
 
 func (k *objectKind) typed(c *call, conf params) map[string]any {
-	props := c.lab.schema.methods["POST "+k.created()].Parameters.Properties
+	props := c.lab.schema.Methods["POST "+k.created()].Parameters.Properties
 	out := map[string]any{}
 	for name, value := range conf {
 		switch v := value.(type) {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"terraform-provider-proxmox/pvelab/internal/formats"
 )
 
 // params are a call's verified parameters, those in the path included. A value
@@ -39,12 +41,8 @@ func (p params) list(name string) []string {
 // names returns the parameters present, sorted.
 func (p params) names() []string { return sortedKeys(p) }
 
-// splitList splits at commas, semicolons, blanks and NULs, and drops what is
-// empty, as PVE::Tools::split_list does.
-func splitList(s string) []string {
-	return strings.FieldsFunc(s, func(r rune) bool {
-		return r == ',' || r == ';' || r == 0 || r == ' ' || r == '\t' || r == '\n' || r == '\r'
-	})
-}
+func splitList(s string) []string { return formats.SplitList(s) }
+
+func split(s string) []string { return strings.Fields(s) }
 
 func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }

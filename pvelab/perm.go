@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"terraform-provider-proxmox/pvelab/internal/pveroles"
 )
 
 // accessControl holds users, groups, roles, tokens and the access control list.
@@ -290,3 +292,12 @@ func (p principal) id() string {
 }
 
 type tokenSecret struct{ id, secret string }
+
+// builtinRoles are the roles that a version of PVE comes with.
+func builtinRoles(v version) map[string]*role {
+	roles := map[string]*role{}
+	for name, privs := range pveroles.Builtin(v.has(agentPrivileges)) {
+		roles[name] = &role{privs: privs, special: true}
+	}
+	return roles
+}

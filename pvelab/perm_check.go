@@ -5,13 +5,16 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"terraform-provider-proxmox/pvelab/internal/apischema"
+	"terraform-provider-proxmox/pvelab/internal/formats"
 )
 
 var placeholderRE = regexp.MustCompile(`\{([^}]+)\}`)
 
 // permitted evaluates a method's permissions as the schema writes them. The
 // parameters are unverified: PVE checks permissions first.
-func (c *call) permitted(p *permissions, raw map[string]any) error {
+func (c *call) permitted(p *apischema.Permissions, raw map[string]any) error {
 	who := c.auth.id()
 	switch {
 	case who == "" && p != nil && p.User == "world":
@@ -120,7 +123,7 @@ func (pc *permCheck) permModify(path string) error {
 
 func (pc *permCheck) userParam(test string) error {
 	id := pc.value("userid")
-	if err := checkUserID(id); err != nil {
+	if err := formats.CheckUserID(id); err != nil {
 		return fail("%s", err.Error())
 	}
 	if test == "self" {

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"testing"
+
+	"terraform-provider-proxmox/pvelab/internal/apischema"
 )
 
 // permLab has alice with a separated and a plain token, bob in group ops, a pool
@@ -151,7 +153,7 @@ func TestCheckExpressions(t *testing.T) {
 			t.Parallel()
 			c := &call{lab: permLab(t, tc.grants), auth: principal{user: "alice@pve"}}
 			got := ""
-			if err := c.permitted(&permissions{Check: tc.check}, tc.raw); err != nil {
+			if err := c.permitted(&apischema.Permissions{Check: tc.check}, tc.raw); err != nil {
 				got = err.Error()
 			}
 			if got != tc.want {
@@ -166,13 +168,13 @@ func TestWhoMayCall(t *testing.T) {
 	l := permLab(t, nil)
 	for _, tc := range []struct {
 		who  principal
-		perm *permissions
+		perm *apischema.Permissions
 		want string
 	}{
-		{principal{}, &permissions{User: "world"}, ""},
-		{principal{}, &permissions{User: "all"}, "Permission check failed (user != null)"},
+		{principal{}, &apischema.Permissions{User: "world"}, ""},
+		{principal{}, &apischema.Permissions{User: "all"}, "Permission check failed (user != null)"},
 		{principal{user: "alice@pve"}, nil, "Permission check failed (user != root@pam)"},
-		{principal{user: "alice@pve"}, &permissions{User: "all"}, ""},
+		{principal{user: "alice@pve"}, &apischema.Permissions{User: "all"}, ""},
 		{principal{user: rootUser}, nil, ""},
 		{principal{user: rootUser, token: "root@pam!tok"}, nil, "Permission check failed (user != root@pam)"},
 	} {

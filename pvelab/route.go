@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"terraform-provider-proxmox/pvelab/internal/apischema"
 )
 
 // call is one request on its way through a handler.
@@ -179,7 +181,7 @@ func placeholder(seg string) (string, bool) {
 func endpoints() []string {
 	out := make([]string, 0, len(served().routes))
 	for _, r := range served().routes {
-		if key := r.method + " " + r.template; key != rootIndex {
+		if key := r.method + " " + r.template; key != apischema.RootIndex {
 			out = append(out, key)
 		}
 	}

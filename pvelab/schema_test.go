@@ -3,13 +3,15 @@ package pvelab
 import (
 	"slices"
 	"testing"
+
+	"terraform-provider-proxmox/pvelab/internal/apischema"
 )
 
 func TestEveryEndpointIsInASchema(t *testing.T) {
 	t.Parallel()
 	s9, s8 := schemaOf(t, "9.2"), schemaOf(t, "8.4")
 	for _, e := range endpoints() {
-		if s9.methods[e] == nil && s8.methods[e] == nil {
+		if s9.Methods[e] == nil && s8.Methods[e] == nil {
 			t.Errorf("%s is served, but PVE has no such method", e)
 		}
 	}
@@ -20,21 +22,21 @@ func TestEveryFormatIsKnown(t *testing.T) {
 	for _, version := range []string{"9.2", "8.4"} {
 		s := schemaOf(t, version)
 		for _, e := range endpoints() {
-			m := s.methods[e]
+			m := s.Methods[e]
 			if m == nil {
 				continue
 			}
 			eachFormat(&m.Parameters, func(name string) {
-				if !knownFormat(name) {
+				if !apischema.KnownFormat(name) {
 					t.Errorf("%s %s: format %q is not registered", version, e, name)
 				}
 			})
 		}
 	}
-	for name, keys := range propertyFormats {
+	for name, keys := range apischema.PropertyFormats() {
 		for _, p := range keys {
 			eachFormat(p, func(inner string) {
-				if !knownFormat(inner) {
+				if !apischema.KnownFormat(inner) {
 					t.Errorf("%s: format %q is not registered", name, inner)
 				}
 			})
@@ -42,7 +44,7 @@ func TestEveryFormatIsKnown(t *testing.T) {
 	}
 }
 
-func schemaOf(t *testing.T, version string) *schema {
+func schemaOf(t *testing.T, version string) *apischema.Schema {
 	t.Helper()
 	s, err := releases[version].api()
 	if err != nil {
@@ -51,7 +53,7 @@ func schemaOf(t *testing.T, version string) *schema {
 	return s
 }
 
-func eachFormat(p *property, see func(name string)) {
+func eachFormat(p *apischema.Property, see func(name string)) {
 	if p.Format.Name != "" {
 		see(p.Format.Name)
 	}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"terraform-provider-proxmox/pvelab/internal/formats"
 )
 
 func sdnVnets() *objectKind {
@@ -141,7 +143,7 @@ func checkSubnet(c *call, id string, conf params) error {
 	if c.lab.objectFile(vnetsFile).byID[conf.str("vnet")].boolean("vlanaware") {
 		return badParams(map[string]string{"vnet": "you can't add a subnet on a vlanaware vnet"})
 	}
-	cidr := subnetCIDR(id)
+	cidr := formats.SubnetCIDR(id)
 	prefix, err := netip.ParsePrefix(cidr)
 	gateway, bad := netip.ParseAddr(conf.str("gateway"))
 	if err == nil && bad == nil && !prefix.Contains(gateway) && prefix.Bits() != 32 {
@@ -176,15 +178,9 @@ func checkDHCPRanges(subnet netip.Prefix, conf params) error {
 	return nil
 }
 
-// subnetCIDR is the network in a subnet's id: zone, network and mask.
-func subnetCIDR(id string) string {
-	_, rest, _ := strings.Cut(id, "-")
-	return strings.Replace(rest, "-", "/", 1)
-}
-
 // showSubnet adds what follows from the id. Ranges are objects, but for those that wait.
 func showSubnet(c *call, id string, shown map[string]any) {
-	cidr := subnetCIDR(id)
+	cidr := formats.SubnetCIDR(id)
 	network, mask, _ := strings.Cut(cidr, "/")
 	zone, _, _ := strings.Cut(id, "-")
 	ranges := []map[string]string{}

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"terraform-provider-proxmox/pvelab/internal/apischema"
 )
 
 func words(s string) []string { return strings.Fields(s) }
@@ -20,7 +22,7 @@ var secretProperties = words("password keyring")
 // asAPI is a storage's configuration as PVE shows it.
 func (s *storage) asAPI() map[string]any {
 	out := map[string]any{"storage": s.id, "type": s.kind, "digest": s.lab.storageDigest(), "content": s.content()}
-	props := s.lab.schema.methods["POST /storage"].Parameters.Properties
+	props := s.lab.schema.Methods["POST /storage"].Parameters.Properties
 	for k, v := range s.config {
 		if k == "content" || slices.Contains(secretProperties, k) {
 			continue
@@ -37,7 +39,7 @@ func (s *storage) asAPI() map[string]any {
 }
 
 // asType turns a property's text into the JSON type that PVE shows it as.
-func asType(p *property, text string) any {
+func asType(p *apischema.Property, text string) any {
 	if p == nil || !slices.Contains(words("boolean integer number"), p.Type) {
 		return text
 	}

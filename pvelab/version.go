@@ -1,6 +1,11 @@
 package pvelab
 
-import "slices"
+import (
+	"slices"
+	"sync"
+
+	"terraform-provider-proxmox/pvelab/internal/apischema"
+)
 
 // version is a release of PVE: 902 is 9.2.
 type version int
@@ -122,14 +127,27 @@ const (
 type release struct {
 	version
 	// api is its schema.
-	api func() (*schema, error)
+	api func() (*apischema.Schema, error)
 	// number, repoid and name are in /version, kernel is that of the default package.
 	number, name, repoid, kernel string
 }
 
 var releases = map[string]release{
-	"9.2": {version: pve92, api: schemaIn("schema/9.jsonl", pve92), number: "9.2.11", name: "9.2", repoid: "14a22df35955d97d", kernel: "7.0.6-2-pve"},
-	"8.4": {version: pve84, api: schemaIn("schema/8.jsonl", pve84), number: "8.4.21", name: "8.4", repoid: "2606ac850d46da29", kernel: "6.8.12-18-pve"},
+	"9.2": {version: pve92, api: schemaIn(9, pve92), number: "9.2.11", name: "9.2", repoid: "14a22df35955d97d", kernel: "7.0.6-2-pve"},
+	"8.4": {version: pve84, api: schemaIn(8, pve84), number: "8.4.21", name: "8.4", repoid: "2606ac850d46da29", kernel: "6.8.12-18-pve"},
+}
+
+// schemaIn reads an embedded schema once: labs share it.
+func schemaIn(major int, v version) func() (*apischema.Schema, error) {
+	return sync.OnceValues(func() (*apischema.Schema, error) { return apischema.Read(major, v.dialect()) })
+}
+
+// dialect is how a version verifies parameters.
+func (v version) dialect() apischema.Dialect {
+	return apischema.Dialect{
+		BareBooleans: v.has(bareBooleans), RequiredByText: v.has(requiredByText),
+		NestedVirtFlag: v.has(nestedVirtFlag), AgentPrivileges: v.has(agentPrivileges),
+	}
 }
 
 func (v version) has(f feature) bool { return v >= version(f) }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"terraform-provider-proxmox/pvelab/internal/apischema"
 )
 
 func (l *Lab) routeBackups() {
@@ -58,7 +60,7 @@ func backUp(c *call) (any, error) {
 		}
 	}
 	if len(c.params.list("vmid")) == 0 {
-		return nil, badParams(map[string]string{"vmid": textMissing})
+		return nil, badParams(map[string]string{"vmid": apischema.TextMissing})
 	}
 	if len(b.vmids) == 0 {
 		return statusOK, nil

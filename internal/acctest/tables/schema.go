@@ -13,7 +13,7 @@ import (
 
 // schemaDir has what PVE's API viewer says of each method, of both versions, as seen from
 // the packages of resources.
-const schemaDir = "../../../pvelab/schema/"
+const schemaDir = "../../../pvelab/internal/apischema/"
 
 // Declared is what the schema of a major version says of the parameters of some calls, by
 // name. A call is a method and a path, such as "PUT /nodes/{node}/firewall/options". One that

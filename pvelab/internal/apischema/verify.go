@@ -1,4 +1,4 @@
-package pvelab
+package apischema
 
 import (
 	"errors"
@@ -12,14 +12,14 @@ import (
 
 const (
 	textUnknown = "property is not defined in schema and the schema does not allow additional properties"
-	textMissing = "property is missing and it is not optional"
+	// TextMissing is the error of a required parameter that is absent.
+	TextMissing = "property is missing and it is not optional"
 )
 
 // verification collects the errors of one check, by path.
 type verification struct {
-	errors map[string]string
-	// version chooses the texts and the strictness.
-	version version
+	errors  map[string]string
+	dialect Dialect
 }
 
 // add notes an error. PVE joins several of one field with a literal backslash
@@ -34,21 +34,21 @@ func (v *verification) add(path, text string) {
 	v.errors[path] = text
 }
 
-// verify checks a call's raw parameters against its method's schema as
-// PVE::JSONSchema does. The error is a badParams.
-func (m *method) verify(raw map[string]any) (params, error) {
-	schema := m.Parameters.chosen(raw)
-	in := normalise(raw, schema.Properties)
-	v := &verification{errors: map[string]string{}, version: m.version}
-	v.object("", schema.Properties, in, schema.closed())
+// Verify checks a call's raw parameters against its method's schema as
+// PVE::JSONSchema does. It returns the verified values, or the errors by parameter.
+func (m *Method) Verify(raw map[string]any) (values map[string]any, failed map[string]string) {
+	chosen := m.Parameters.chosen(raw)
+	in := normalise(raw, chosen.Properties)
+	v := &verification{errors: map[string]string{}, dialect: m.dialect}
+	v.object("", chosen.Properties, in, chosen.closed())
 	if len(v.errors) > 0 {
 		named := map[string]string{}
 		for name, text := range v.errors {
 			named[m.Parameters.variantOf(name, raw)+name] = text
 		}
-		return nil, badParams(named)
+		return nil, named
 	}
-	out := params{}
+	out := map[string]any{}
 	for k, value := range in {
 		out[k] = settle(value)
 	}
@@ -77,7 +77,7 @@ func settle(value any) any {
 
 // normalise joins arrays given for a list format and wraps single values given
 // for an array, as PVE does for forms.
-func normalise(raw map[string]any, props map[string]*property) map[string]any {
+func normalise(raw map[string]any, props map[string]*Property) map[string]any {
 	out := maps.Clone(raw)
 	if out == nil {
 		out = map[string]any{}
@@ -102,17 +102,17 @@ func normalise(raw map[string]any, props map[string]*property) map[string]any {
 }
 
 // object checks the members of an object, aliases moved to their targets first.
-func (v *verification) object(path string, props map[string]*property, value map[string]any, closed bool) {
+func (v *verification) object(path string, props map[string]*Property, value map[string]any, closed bool) {
 	v.aliases(path, props, value)
 	for k, p := range props {
 		if strings.HasSuffix(k, "[n]") || value[k] != nil {
 			continue
 		}
 		if p.Alias == "" && !bool(p.Optional) && p.Type != "null" {
-			v.add(join(path, k), textMissing)
+			v.add(join(path, k), TextMissing)
 		}
 	}
-	for _, k := range sortedKeys(value) {
+	for _, k := range slices.Sorted(maps.Keys(value)) {
 		p := lookup(props, k)
 		if p == nil {
 			if closed {
@@ -130,14 +130,14 @@ func (v *verification) object(path string, props map[string]*property, value map
 }
 
 func (v *verification) requiredBy(key string) string {
-	if v.version.has(requiredByText) {
+	if v.dialect.RequiredByText {
 		return "missing property required by '" + key + "'"
 	}
 	return "missing property - '" + key + "' requires this property"
 }
 
-func (v *verification) aliases(path string, props map[string]*property, value map[string]any) {
-	for _, k := range sortedKeys(value) {
+func (v *verification) aliases(path string, props map[string]*Property, value map[string]any) {
+	for _, k := range slices.Sorted(maps.Keys(value)) {
 		p := lookup(props, k)
 		if p == nil || p.Alias == "" {
 			continue
@@ -159,7 +159,7 @@ func join(path, key string) string {
 }
 
 // prop checks one value: type, format, pattern, length, bounds, enumeration.
-func (v *verification) prop(path string, p *property, value any) {
+func (v *verification) prop(path string, p *Property, value any) {
 	if p.Alias != "" || !v.hasType(path, p.Type, value) {
 		return
 	}
@@ -175,7 +175,7 @@ func (v *verification) prop(path string, p *property, value any) {
 	}
 }
 
-func (v *verification) items(path string, p *property, list []any) {
+func (v *verification) items(path string, p *Property, list []any) {
 	if p.Items == nil {
 		return
 	}
@@ -246,8 +246,8 @@ func perlRef(value any) string {
 
 // text checks a scalar beyond its type. A failed format, pattern or length ends
 // the check; bounds and enumeration are both told.
-func (v *verification) text(path string, p *property, value string) {
-	if err := checkFormat(p.Format, value, path, v.version); err != nil {
+func (v *verification) text(path string, p *Property, value string) {
+	if err := checkFormat(p.Format, value, path, v.dialect); err != nil {
 		v.add(path, "invalid format - "+err.Error()+"\n")
 		return
 	}
@@ -277,7 +277,7 @@ func (v *verification) text(path string, p *property, value string) {
 }
 
 // bounded checks a number's bounds, whatever the declared type.
-func (v *verification) bounded(path string, p *property, value string) bool {
+func (v *verification) bounded(path string, p *Property, value string) bool {
 	if !numberRE.MatchString(value) {
 		return true
 	}

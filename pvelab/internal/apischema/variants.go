@@ -1,24 +1,24 @@
-package pvelab
+package apischema
 
 import "maps"
 
 // variants is a schema whose parameters depend on a type: PVE writes the rules of
 // HA that way.
 type variants struct {
-	AllOf        []*property `json:"allOf"`
-	OneOf        []*property `json:"oneOf"`
+	AllOf        []*Property `json:"allOf"`
+	OneOf        []*Property `json:"oneOf"`
 	TypeProperty string      `json:"type-property"`
-	TypeSchema   *property   `json:"type-property-schema"`
+	TypeSchema   *Property   `json:"type-property-schema"`
 	Instance     string      `json:"instance-type"`
 }
 
 // chosen is the schema of a call's parameters: the variants that its type names,
 // joined.
-func (p *property) chosen(raw map[string]any) *property {
+func (p *Property) chosen(raw map[string]any) *Property {
 	if p.AllOf == nil && p.OneOf == nil {
 		return p
 	}
-	out := &property{Type: "object", Additional: []byte("0"), Properties: map[string]*property{}}
+	out := &Property{Type: "object", Additional: []byte("0"), Properties: map[string]*Property{}}
 	for _, part := range p.AllOf {
 		maps.Copy(out.Properties, part.chosen(raw).Properties)
 	}
@@ -34,7 +34,7 @@ func (p *property) chosen(raw map[string]any) *property {
 }
 
 // variantOf is how errors name the variant that has a property, "" for one that all have.
-func (p *property) variantOf(name string, raw map[string]any) string {
+func (p *Property) variantOf(name string, raw map[string]any) string {
 	for _, part := range p.AllOf {
 		if variant := part.variantOf(name, raw); variant != "" {
 			return variant

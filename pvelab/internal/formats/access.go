@@ -1,4 +1,4 @@
-package pvelab
+package formats
 
 import (
 	"errors"
@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"unicode/utf8"
+
+	"terraform-provider-proxmox/pvelab/internal/pveroles"
 )
 
 const (
@@ -24,15 +26,16 @@ func registerAccessFormats() {
 	registerPattern("pve-groupid", groupName, "group name '%s' contains invalid characters")
 	registerPattern("pve-roleid", groupName, "role name '%s' contains invalid characters")
 	registerPattern("pve-tokenid", `[^\s:/]+@`+realmName+`!`+realmName, "value '%s' does not look like a valid token ID")
-	registerFormat("pve-userid", checkUserID)
+	registerFormat("pve-userid", CheckUserID)
 	registerFormat("pve-poolid", checkPoolID)
-	registerPrivileges("pve-priv", pve92)
-	registerPrivileges("pve-priv"+olderSuffix, pve84)
+	registerPrivileges("pve-priv", true)
+	registerPrivileges("pve-priv"+OlderSuffix, false)
 }
 
 var userIDRE = regexp.MustCompile(`^[^\s:/]+@` + realmName + `$`)
 
-func checkUserID(value string) error {
+// CheckUserID checks a user@realm.
+func CheckUserID(value string) error {
 	switch n := utf8.RuneCountInString(value); {
 	case n < minUserName:
 		return refusal("user name '%s' is too short", value)
@@ -56,8 +59,8 @@ func checkPoolID(value string) error {
 	return nil
 }
 
-func registerPrivileges(name string, v version) {
-	known := builtinRoles(v)["Administrator"].privs
+func registerPrivileges(name string, agentPrivileges bool) {
+	known := pveroles.Builtin(agentPrivileges)["Administrator"]
 	check := func(value string) error {
 		if known[value] {
 			return nil
@@ -65,10 +68,10 @@ func registerPrivileges(name string, v version) {
 		return refusal("invalid privilege '%s'", value)
 	}
 	registerFormat(name, check)
-	if strings.HasSuffix(name, olderSuffix) {
-		registerFormat("pve-priv-list"+olderSuffix, func(value string) error {
+	if strings.HasSuffix(name, OlderSuffix) {
+		registerFormat("pve-priv-list"+OlderSuffix, func(value string) error {
 			var errs []error
-			for _, p := range splitList(value) {
+			for _, p := range SplitList(value) {
 				errs = append(errs, check(p))
 			}
 			return firstError(errs)

@@ -1,4 +1,4 @@
-package pvelab
+package formats
 
 import (
 	"errors"
@@ -19,7 +19,7 @@ func registerSDNFormats() {
 	registerFormat("pve-sdn-subnet-id", func(value string) error {
 		cidr := value
 		if !strings.Contains(value, "/") {
-			cidr = subnetCIDR(value)
+			cidr = SubnetCIDR(value)
 		}
 		if !isCIDRv4(cidr) && !isCIDRv6(cidr) {
 			return errors.New("value does not look like a valid CIDR network")
@@ -40,4 +40,10 @@ func registerSDNID(what string, longest int) {
 		}
 		return nil
 	})
+}
+
+// SubnetCIDR is the network in a subnet's id: zone, network and mask.
+func SubnetCIDR(id string) string {
+	_, rest, _ := strings.Cut(id, "-")
+	return strings.Replace(rest, "-", "/", 1)
 }

@@ -1,22 +1,23 @@
-package pvelab
+package apischema
 
 import (
 	"encoding/json"
 	"fmt"
 	"regexp"
-	"strconv"
 	"strings"
+
+	"terraform-provider-proxmox/pvelab/internal/formats"
 )
 
-// property is a schema of PVE's: of a parameter, of an object, or of one key of
+// Property is a schema of PVE's: of a parameter, of an object, or of one key of
 // a property string.
-type property struct {
+type Property struct {
 	Type       string               `json:"type"`
-	Properties map[string]*property `json:"properties"`
-	Items      *property            `json:"items"`
+	Properties map[string]*Property `json:"properties"`
+	Items      *Property            `json:"items"`
 	Optional   flag                 `json:"optional"`
 	Additional json.RawMessage      `json:"additionalProperties"`
-	Format     format               `json:"format"`
+	Format     Format               `json:"format"`
 	Pattern    pattern              `json:"pattern"`
 	Enum       []scalar             `json:"enum"`
 	MaxLength  scalar               `json:"maxLength"`
@@ -32,7 +33,7 @@ type property struct {
 }
 
 // closed reports whether properties that the schema does not name are refused.
-func (p *property) closed() bool { return string(p.Additional) == "0" }
+func (p *Property) closed() bool { return string(p.Additional) == "0" }
 
 // scalar is a JSON number or string, kept as its text.
 type scalar string
@@ -55,14 +56,14 @@ func (f *flag) UnmarshalJSON(raw []byte) error {
 	return nil
 }
 
-// format is a named format or the keys of a property string.
-type format struct {
+// Format is a named format or the keys of a property string.
+type Format struct {
 	Name string
-	Keys map[string]*property
+	Keys map[string]*Property
 }
 
 // UnmarshalJSON accepts a name or an object of properties.
-func (f *format) UnmarshalJSON(raw []byte) error {
+func (f *Format) UnmarshalJSON(raw []byte) error {
 	if raw[0] == '"' {
 		return json.Unmarshal(raw, &f.Name)
 	}
@@ -108,29 +109,13 @@ func fromPerl(perl string) string {
 	return longRangeRE.ReplaceAllString(perl, "*")
 }
 
-// slots bounds the indexed properties, which the schema writes as "net[n]": the
-// number of slots of each. From qemu-server, pve-container and pve-manager.
-var slots = map[string]int{
-	"ide": 4, "sata": 6, "scsi": 31, "virtio": 16, "unused": 256,
-	"net": 32, "ipconfig": 32, "hostpci": 16, "usb": 14,
-	"serial": 4, "parallel": 3, "numa": 8, "virtiofs": 10,
-	"mp": 256, "dev": 256, "link": 8, "acmedomain": 6,
-}
-
-var indexedRE = regexp.MustCompile(`^([a-z]+)(0|[1-9]\d*)$`)
-
 // lookup finds the schema of a key, indexed ones included.
-func lookup(props map[string]*property, key string) *property {
+func lookup(props map[string]*Property, key string) *Property {
 	if p := props[key]; p != nil {
 		return p
 	}
-	m := indexedRE.FindStringSubmatch(key)
-	if m == nil {
-		return nil
+	if bus, ok := formats.Slot(key); ok {
+		return props[bus+"[n]"]
 	}
-	n, err := strconv.Atoi(m[2])
-	if err != nil || n >= slots[m[1]] {
-		return nil
-	}
-	return props[m[1]+"[n]"]
+	return nil
 }

@@ -1,4 +1,4 @@
-package pvelab
+package formats
 
 import (
 	"errors"
@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-var nodeNameRE = regexp.MustCompile(`^[a-zA-Z0-9]([a-zA-Z0-9-]*[a-zA-Z0-9])?$`)
+// NodeNameRE matches the name of a node.
+var NodeNameRE = regexp.MustCompile(`^[a-zA-Z0-9]([a-zA-Z0-9-]*[a-zA-Z0-9])?$`)
 
 const dnsName = `([a-zA-Z0-9]([a-zA-Z0-9-]*[a-zA-Z0-9])?\.)*[a-zA-Z0-9]([a-zA-Z0-9-]*[a-zA-Z0-9])?`
 
@@ -22,7 +23,7 @@ func registerCommonFormats() {
 	registerPattern("graphite-path", `([a-zA-Z0-9]([a-zA-Z0-9-]*[a-zA-Z0-9])?\.)*[a-zA-Z0-9]([a-zA-Z0-9-]*[a-zA-Z0-9])?`,
 		"value does not look like a valid graphite path")
 	registerPattern("pve-vmid", `[1-9][0-9]{2,8}`, "value does not look like a valid VM ID")
-	registerPattern("pve-node", nodeNameRE.String(), "value does not look like a valid node name")
+	registerPattern("pve-node", NodeNameRE.String(), "value does not look like a valid node name")
 	registerPattern("pve-bridge-id", `[-_.\w]+`, "invalid bridge ID '%s'")
 	registerPattern("pve-acme-domain", `[A-Za-z0-9][A-Za-z0-9_-]*(\.[A-Za-z0-9][A-Za-z0-9_-]*)+`, "value '%s' does not look like a valid domain name!")
 	registerPattern("pve-acme-alias", `[A-Za-z0-9_][A-Za-z0-9_-]*(\.[A-Za-z0-9_][A-Za-z0-9_-]*)+`, "value '%s' does not look like a valid alias name!")
@@ -69,13 +70,12 @@ func checkVLAN(value string) error {
 	if m == nil {
 		return refusal("invalid VLAN configuration '%s'", value)
 	}
-	ends := params{"start": m[1], "end": m[2]}
 	for _, tag := range m[1:] {
-		if n := (params{"n": tag}).integer("n"); tag != "" && (n < 2 || n > 4094) {
+		if n := number(tag); tag != "" && (n < 2 || n > 4094) {
 			return refusal("invalid VLAN tag '%s'", tag)
 		}
 	}
-	if m[2] != "" && ends.integer("start") >= ends.integer("end") {
+	if m[2] != "" && number(m[1]) >= number(m[2]) {
 		return refusal("VLAN range must go from lower to higher tag '%s'", value)
 	}
 	return nil
@@ -102,7 +102,7 @@ func registerPairs() {
 // checkTimezone knows the areas of the time zone database, not every city.
 func checkTimezone(value string) error {
 	area, _, isZone := strings.Cut(value, "/")
-	areas := split("Africa America Antarctica Arctic Asia Atlantic Australia Etc Europe Indian Pacific US")
+	areas := strings.Fields("Africa America Antarctica Arctic Asia Atlantic Australia Etc Europe Indian Pacific US")
 	if value == "host" || value == "UTC" || isZone && slices.Contains(areas, area) {
 		return nil
 	}

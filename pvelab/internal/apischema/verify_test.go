@@ -1,11 +1,12 @@
-package pvelab
+package apischema
 
 import (
 	"encoding/json"
-	"errors"
 	"maps"
 	"testing"
 )
+
+var pve9 = Dialect{BareBooleans: true, RequiredByText: true, NestedVirtFlag: true, AgentPrivileges: true}
 
 // sample is a method with one parameter of each kind.
 const sample = `{"method":"PUT","path":"/x","parameters":{"additionalProperties":0,"properties":{
@@ -36,9 +37,9 @@ const sample = `{"method":"PUT","path":"/x","parameters":{"additionalProperties"
 		"size":{"type":"string","format":"disk-size","optional":1}}}
 }}}`
 
-func sampleMethod(t *testing.T) *method {
+func sampleMethod(t *testing.T) *Method {
 	t.Helper()
-	m := &method{version: pve92}
+	m := &Method{dialect: pve9}
 	if err := json.Unmarshal([]byte(sample), m); err != nil {
 		t.Fatal(err)
 	}
@@ -75,7 +76,7 @@ func TestVerifyRefusals(t *testing.T) {
 		{"email", "no at sign", "email", "invalid format - value does not look like a valid email address\n"},
 		{"machine", "foo", "machine", "value does not match the regex pattern"},
 		{"command", map[string]any{}, "command", "type check ('array') failed"},
-		{"net0", "bridge=vmbr0", "net0", "invalid format - format error\nnet0.model: " + textMissing + "\n"},
+		{"net0", "bridge=vmbr0", "net0", "invalid format - format error\nnet0.model: " + TextMissing + "\n"},
 		{"net0", "virtio=zz:zz", "net0", "invalid format - format error\nnet0.macaddr: " + notMAC},
 		{"net0", "virtio,foo=1", "net0", "invalid format - format error\nnet0.foo: " + textUnknown + "\n"},
 		{"net0", "virtio,tag=5000", "net0", "invalid format - format error\nnet0.tag: value must have a maximum value of 4094\n"},
@@ -91,41 +92,36 @@ func TestVerifyRefusals(t *testing.T) {
 		{"scsi0", "x,size=big", "scsi0", "invalid format - format error\nscsi0.file: invalid format - unable to parse volume ID 'x'\n\n" +
 			"scsi0.size: invalid format - value does not look like a valid disk size: big\n\n"},
 	} {
-		_, err := m.verify(map[string]any{"vmid": "100", tc.field: tc.value})
-		var ae *apiError
-		if !errors.As(err, &ae) || ae.status != 400 || !maps.Equal(ae.params, map[string]string{tc.at: tc.text}) {
-			t.Errorf("%s=%v: %v, want %s: %q", tc.field, tc.value, err, tc.at, tc.text)
+		_, failed := m.Verify(map[string]any{"vmid": "100", tc.field: tc.value})
+		if !maps.Equal(failed, map[string]string{tc.at: tc.text}) {
+			t.Errorf("%s=%v: %v, want %s: %q", tc.field, tc.value, failed, tc.at, tc.text)
 		}
 	}
 }
 
 func TestVerifyCollectsAllErrors(t *testing.T) {
 	t.Parallel()
-	_, err := sampleMethod(t).verify(map[string]any{"a": "1", "cores": "x"})
-	var ae *apiError
-	if !errors.As(err, &ae) {
-		t.Fatal(err)
-	}
-	want := map[string]string{"a": textUnknown, "cores": "type check ('integer') failed - got 'x'", "vmid": textMissing}
-	if !maps.Equal(ae.params, want) || ae.text != "Parameter verification failed." {
-		t.Errorf("%q %v", ae.text, ae.params)
+	_, failed := sampleMethod(t).Verify(map[string]any{"a": "1", "cores": "x"})
+	want := map[string]string{"a": textUnknown, "cores": "type check ('integer') failed - got 'x'", "vmid": TextMissing}
+	if !maps.Equal(failed, want) {
+		t.Errorf("got %q", failed)
 	}
 }
 
 func TestVerifyAccepts(t *testing.T) {
 	t.Parallel()
-	p, err := sampleMethod(t).verify(map[string]any{
+	p, failed := sampleMethod(t).Verify(map[string]any{
 		"vmid": "100", "onboot": true, "delete": []any{"net1", "scsi1"}, "command": "ls",
 		"email": "", "net31": "virtio=BC:24:11:00:00:01,bridge=vmbr0,firewall=on", "scsi30": "volume=local:1",
 		"ratio": ".5", "agent": "yes", "digest": "äääää",
 	})
-	if err != nil {
-		t.Fatal(err)
+	if failed != nil {
+		t.Fatal(failed)
 	}
-	if !p.boolean("onboot") || p.str("delete") != "net1,scsi1" || p.integer("vmid") != 100 || p.str("ratio") != ".5" {
+	if p["onboot"] != "1" || p["delete"] != "net1,scsi1" || p["vmid"] != "100" || p["ratio"] != ".5" {
 		t.Errorf("read back: %v", p)
 	}
-	if l := p.list("command"); len(l) != 1 || l[0] != "ls" {
+	if l, _ := p["command"].([]string); len(l) != 1 || l[0] != "ls" {
 		t.Errorf("command: %q", l)
 	}
 }
@@ -133,7 +129,7 @@ func TestVerifyAccepts(t *testing.T) {
 func TestPropertyStringResolvesAliases(t *testing.T) {
 	t.Parallel()
 	keys := sampleMethod(t).Parameters.Properties["net[n]"].Format.Keys
-	got, err := parsePropertyAt(keys, "tag=7,virtio=BC:24:11:00:00:01,,firewall=yes", "", pve92)
+	got, err := ParsePropertyString(keys, "tag=7,virtio=BC:24:11:00:00:01,,firewall=yes", "", pve9)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -172,7 +168,8 @@ func TestNamedFormats(t *testing.T) {
 		{"pve-tag-list", "a b!c", "invalid characters in tag"},
 		{"pve-priv-list", "VM.Audit,VM.Nonsense", "invalid privilege 'VM.Nonsense'"},
 		{"pve-priv-list", "VM.Monitor", "invalid privilege 'VM.Monitor'"},
-		{"pve-priv-list@8", "VM.Monitor", ""},
+		{"pve-priv-list@older", "VM.Monitor", ""},
+		{"pve-priv-list@older", "VM.Replicate", "invalid privilege 'VM.Replicate'"},
 		{"pve-poolid", "a/b/c", ""},
 		{"pve-poolid", "a/b/c/d", "pool name 'a/b/c/d' nested too deeply (max levels = 3)"},
 		{"pve-userid", "x@pve", ""},
@@ -184,7 +181,7 @@ func TestNamedFormats(t *testing.T) {
 		{"pve-replication-job-id", "99-0", "invalid replication job id '99-0' (guest IDs < 100 are reserved)"},
 	} {
 		got := ""
-		if err := checkFormat(format{Name: tc.format}, tc.value, "x", pve92); err != nil {
+		if err := checkFormat(Format{Name: tc.format}, tc.value, "x", pve9); err != nil {
 			got = err.Error()
 		}
 		if got != tc.text {
@@ -193,37 +190,16 @@ func TestNamedFormats(t *testing.T) {
 	}
 }
 
-func TestDecodeForm(t *testing.T) {
-	t.Parallel()
-	got := decodeForm("a=1&b=x%20y+z;c&d=1=2&e=1&e=2&e=3&s=%E2%82%AC")
-	want := map[string]any{"a": "1", "b": "x y z", "c": nil, "d": "1", "e": []any{"1", "2", "3"}, "s": "€"}
-	gotText, err := json.Marshal(got)
-	if err != nil {
-		t.Fatal(err)
-	}
-	wantText, err := json.Marshal(want)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if string(gotText) != string(wantText) {
-		t.Errorf("got %s", gotText)
-	}
-}
-
 func TestPVE8IsStricter(t *testing.T) {
 	t.Parallel()
 	m := sampleMethod(t)
-	m.settleFormats(pve84)
-	_, err := m.verify(map[string]any{"vmid": "100", "force": "1", "agent": "yes", "net0": "virtio,firewall=yes"})
-	var ae *apiError
-	if !errors.As(err, &ae) {
-		t.Fatal(err)
-	}
+	m.setDialect(Dialect{})
+	_, failed := m.Verify(map[string]any{"vmid": "100", "force": "1", "agent": "yes", "net0": "virtio,firewall=yes"})
 	want := map[string]string{
 		"delete": "missing property - 'force' requires this property",
 		"agent":  "invalid format - format error\nagent.enabled: type check ('boolean') failed - got 'yes'\n",
 	}
-	if !maps.Equal(ae.params, want) {
-		t.Errorf("got %q", ae.params)
+	if !maps.Equal(failed, want) {
+		t.Errorf("got %q", failed)
 	}
 }

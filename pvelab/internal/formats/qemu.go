@@ -1,4 +1,4 @@
-package pvelab
+package formats
 
 import (
 	"errors"
@@ -39,7 +39,7 @@ func registerQemuFormats() {
 		return errors.New("value must be an integer between 8 and 64 or 'host'")
 	})
 	propertyChecks["pve-vm-cpu-conf"] = func(cpu map[string]string) error { return checkCPU(cpu, cpuFlags) }
-	propertyChecks["pve-vm-cpu-conf"+olderSuffix] = func(cpu map[string]string) error { return checkCPU(cpu, olderCPUFlags) }
+	propertyChecks["pve-vm-cpu-conf"+OlderSuffix] = func(cpu map[string]string) error { return checkCPU(cpu, olderCPUFlags) }
 	registerFormat("pve-lxc-mp-string", checkMountPath)
 	registerFormat("pve-ct-timezone", checkTimezone)
 	registerPattern("pve-lxc-dev-string", `/dev/.+`, "%s is not a valid device path")
@@ -58,7 +58,7 @@ func checkHotplug(value string) error {
 	if value == "0" || value == "1" {
 		return nil
 	}
-	for _, f := range splitList(value) {
+	for _, f := range SplitList(value) {
 		if !hotplugRE.MatchString(f) {
 			return refusal("invalid hotplug feature '%s'", f)
 		}
@@ -67,16 +67,6 @@ func checkHotplug(value string) error {
 }
 
 func knownDrive(name string) bool { return isSlot(name, "ide", "sata", "scsi", "virtio") }
-
-// isSlot reports whether a name is an existing slot of one of the buses.
-func isSlot(name string, buses ...string) bool {
-	m := indexedRE.FindStringSubmatch(name)
-	if m == nil || !slices.Contains(buses, m[1]) {
-		return false
-	}
-	n, err := strconv.Atoi(m[2])
-	return err == nil && n < slots[m[1]]
-}
 
 func checkMountPath(value string) error {
 	if strings.Contains(value, "/./") || slices.Contains(strings.Split(value, "/"), "..") {
@@ -87,14 +77,14 @@ func checkMountPath(value string) error {
 
 // cpuFlags are what a VM may switch, in the order in which PVE names them.
 var (
-	cpuFlags = split("aes amd-no-ssb amd-ssbd hv-evmcs hv-tlbflush ibpb md-clear nested-virt pcid " +
+	cpuFlags = strings.Fields("aes amd-no-ssb amd-ssbd hv-evmcs hv-tlbflush ibpb md-clear nested-virt pcid " +
 		"pdpe1gb spec-ctrl ssbd virt-ssbd")
-	olderCPUFlags = split("pcid spec-ctrl ibpb ssbd virt-ssbd amd-ssbd amd-no-ssb pdpe1gb md-clear hv-tlbflush " +
+	olderCPUFlags = strings.Fields("pcid spec-ctrl ibpb ssbd virt-ssbd amd-ssbd amd-no-ssb pdpe1gb md-clear hv-tlbflush " +
 		"hv-evmcs aes")
 )
 
-// cpuModels are QEMU's and PVE's own CPU types.
-var cpuModels = split(`486 pentium pentium2 pentium3 coreduo core2duo Conroe Penryn Nehalem Nehalem-IBRS Westmere
+// CPUModels are QEMU's and PVE's own CPU types.
+var CPUModels = strings.Fields(`486 pentium pentium2 pentium3 coreduo core2duo Conroe Penryn Nehalem Nehalem-IBRS Westmere
 Westmere-IBRS SandyBridge SandyBridge-IBRS IvyBridge IvyBridge-IBRS Haswell Haswell-IBRS Haswell-noTSX
 Haswell-noTSX-IBRS Broadwell Broadwell-IBRS Broadwell-noTSX Broadwell-noTSX-IBRS Skylake-Client Skylake-Client-IBRS
 Skylake-Client-noTSX-IBRS Skylake-Client-v4 Skylake-Server Skylake-Server-IBRS Skylake-Server-noTSX-IBRS
@@ -115,7 +105,7 @@ func checkCPU(cpu map[string]string, allowed []string) error {
 	if custom, ok := strings.CutPrefix(model, "custom-"); ok {
 		return refusal("Custom cputype '%s' not found", custom)
 	}
-	if !slices.Contains(cpuModels, model) {
+	if !slices.Contains(CPUModels, model) {
 		return refusal("Built-in cputype '%s' is not defined (missing 'custom-' prefix?)", model)
 	}
 	for _, flag := range strings.Split(cpu["flags"], ";") {

@@ -1,4 +1,4 @@
-package pvelab
+package formats
 
 import (
 	"errors"

@@ -1,15 +1,17 @@
-package pvelab
+package apischema
 
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 )
 
-// parsePropertyAt reads PVE's "key=value,…" by its nested schema. The error
+// ParsePropertyString reads PVE's "key=value,…" by its nested schema. The error
 // carries PVE's text.
-func parsePropertyAt(keys map[string]*property, data, path string, v version) (map[string]string, error) {
-	ps := &propertyString{keys: keys, values: map[string]any{}, version: v}
+func ParsePropertyString(keys map[string]*Property, data, path string, dialect Dialect) (map[string]string, error) {
+	ps := &propertyString{keys: keys, values: map[string]any{}, dialect: dialect}
 	for _, part := range strings.Split(data, ",") {
 		if strings.TrimSpace(part) == "" {
 			continue
@@ -18,7 +20,7 @@ func parsePropertyAt(keys map[string]*property, data, path string, v version) (m
 			return nil, err
 		}
 	}
-	check := &verification{errors: map[string]string{}, version: v}
+	check := &verification{errors: map[string]string{}, dialect: dialect}
 	check.object(path, keys, ps.values, true)
 	if len(check.errors) > 0 {
 		return nil, formatError(check.errors)
@@ -34,17 +36,17 @@ func parsePropertyAt(keys map[string]*property, data, path string, v version) (m
 func formatError(fields map[string]string) error {
 	var b strings.Builder
 	b.WriteString("format error")
-	for _, k := range sortedKeys(fields) {
+	for _, k := range slices.Sorted(maps.Keys(fields)) {
 		fmt.Fprintf(&b, "\n%s: %s", k, fields[k])
 	}
 	return errors.New(b.String())
 }
 
 type propertyString struct {
-	keys       map[string]*property
+	keys       map[string]*Property
 	values     map[string]any
 	defaultKey string
-	version    version
+	dialect    Dialect
 }
 
 func (ps *propertyString) part(part string) error {
@@ -96,7 +98,7 @@ func (ps *propertyString) bare(value string) error {
 	if ps.values[ps.defaultKey] != nil {
 		return fmt.Errorf("duplicate key in comma-separated list property: %s", ps.defaultKey)
 	}
-	if ps.version.has(bareBooleans) {
+	if ps.dialect.BareBooleans {
 		value = lenient(ps.keys[ps.defaultKey], value)
 	}
 	ps.values[ps.defaultKey] = value
@@ -105,7 +107,7 @@ func (ps *propertyString) bare(value string) error {
 
 // lenient reads the words that property strings accept for a boolean; plain
 // parameters take 0 and 1 only.
-func lenient(p *property, value string) string {
+func lenient(p *Property, value string) string {
 	if p == nil || p.Type != "boolean" {
 		return value
 	}

@@ -1,4 +1,4 @@
-package pvelab
+package formats
 
 import (
 	"errors"
@@ -73,7 +73,7 @@ func checkReplicationID(value string) error {
 	if m == nil {
 		return refusal("invalid replication job id '%s'", value)
 	}
-	if (params{"guest": m[1]}).integer("guest") < minVMID {
+	if number(m[1]) < minVMID {
 		return refusal("invalid replication job id '%s' (guest IDs < 100 are reserved)", value)
 	}
 	return nil

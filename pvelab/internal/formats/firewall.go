@@ -1,4 +1,4 @@
-package pvelab
+package formats
 
 import (
 	"errors"
@@ -11,25 +11,27 @@ import (
 )
 
 var (
-	icmpTypes = words("any echo-reply destination-unreachable network-unreachable host-unreachable protocol-unreachable" +
+	// ICMPTypes are the names of ICMP types.
+	ICMPTypes = strings.Fields("any echo-reply destination-unreachable network-unreachable host-unreachable protocol-unreachable" +
 		" port-unreachable fragmentation-needed source-route-failed network-unknown host-unknown network-prohibited" +
 		" host-prohibited communication-prohibited host-precedence-violation precedence-cutoff source-quench redirect" +
 		" network-redirect host-redirect echo-request router-advertisement router-solicitation time-exceeded" +
 		" ttl-zero-during-transit ttl-zero-during-reassembly parameter-problem ip-header-bad required-option-missing" +
 		" timestamp-request timestamp-reply address-mask-request address-mask-reply")
-	icmpv6Types = words("destination-unreachable no-route communication-prohibited beyond-scope address-unreachable" +
+	// ICMPv6Types are the names of ICMPv6 types.
+	ICMPv6Types = strings.Fields("destination-unreachable no-route communication-prohibited beyond-scope address-unreachable" +
 		" port-unreachable failed-policy reject-route packet-too-big time-exceeded ttl-zero-during-transit" +
 		" ttl-zero-during-reassembly parameter-problem bad-header unknown-header-type unknown-option echo-request" +
 		" echo-reply router-solicitation router-advertisement neighbor-solicitation neighbour-solicitation" +
 		" neighbor-advertisement neighbour-advertisement redirect")
-	conntrackHelpers = words("amanda ftp irc netbios-ns pptp sane sip snmp tftp")
+	conntrackHelpers = strings.Fields("amanda ftp irc netbios-ns pptp sane sip snmp tftp")
 	// ipProtocols are the names of a Debian's /etc/protocols.
-	ipProtocols = words("ip hopopt icmp igmp ggp ipencap st tcp egp igp pup udp hmp xns-idp rdp iso-tp4 dccp xtp ddp" +
+	ipProtocols = strings.Fields("ip hopopt icmp igmp ggp ipencap st tcp egp igp pup udp hmp xns-idp rdp iso-tp4 dccp xtp ddp" +
 		" idpr-cmtp ipv6 ipv6-route ipv6-frag idrp rsvp gre esp ah skip ipv6-icmp icmpv6 ipv6-nonxt ipv6-opts rspf vmtp" +
 		" eigrp ospf ax.25 ipip etherip encap pim ipcomp vrrp l2tp isis sctp fc mobility-header udplite mpls-in-ip" +
 		" manet hip shim6 wesp rohc ethernet mptcp")
 	// services are the commoner names of a Debian's /etc/services.
-	services = words("tcpmux echo discard systat daytime netstat qotd chargen ftp-data ftp fsp ssh telnet smtp time whois" +
+	services = strings.Fields("tcpmux echo discard systat daytime netstat qotd chargen ftp-data ftp fsp ssh telnet smtp time whois" +
 		" tacacs domain bootps bootpc tftp gopher finger http kerberos iso-tsap acr-nema pop3 sunrpc auth nntp ntp epmap" +
 		" netbios-ns netbios-dgm netbios-ssn imap2 snmp snmp-trap cmip-man cmip-agent mailq xdmcp bgp smux qmtp z3950 ipx" +
 		" ptp-event ptp-general pawserv zserv rpc2portmap codaauth2 clearcase ldap svrloc https snpp microsoft-ds kpasswd" +
@@ -53,17 +55,17 @@ const (
 func registerFirewallFormats() {
 	registerFormat("IPorCIDR", checkIPorCIDR)
 	registerFormat("IPorCIDRorAlias", func(v string) error {
-		if aliasNameRE.MatchString(v) {
+		if AliasNameRE.MatchString(v) {
 			return nil
 		}
 		return checkIPorCIDR(v)
 	})
 	registerFormat("pve-fw-addr-spec", func(v string) error {
-		_, err := checkAddresses(v)
+		_, err := CheckAddresses(v)
 		return err
 	})
-	registerFormat("pve-fw-dport-spec", func(v string) error { return checkPorts(v, true) })
-	registerFormat("pve-fw-sport-spec", func(v string) error { return checkPorts(v, false) })
+	registerFormat("pve-fw-dport-spec", func(v string) error { return CheckPorts(v, true) })
+	registerFormat("pve-fw-sport-spec", func(v string) error { return CheckPorts(v, false) })
 	registerFormat("pve-fw-protocol-spec", func(v string) error {
 		n, err := strconv.Atoi(v)
 		if slices.Contains(ipProtocols, v) || err == nil && n >= 0 && n <= 255 {
@@ -72,7 +74,7 @@ func registerFirewallFormats() {
 		return fmt.Errorf("unknown protocol '%s'", v)
 	})
 	registerFormat("pve-fw-icmp-type-spec", func(v string) error {
-		if v == "" || slices.Contains(icmpTypes, v) || slices.Contains(icmpv6Types, v) {
+		if v == "" || slices.Contains(ICMPTypes, v) || slices.Contains(ICMPv6Types, v) {
 			return nil
 		}
 		return fmt.Errorf("invalid icmp-type value '%s'", v)
@@ -86,6 +88,9 @@ func registerFirewallFormats() {
 		return nil
 	})
 }
+
+// AliasNameRE matches a reference to an alias: its scope, if any, and its name.
+var AliasNameRE = regexp.MustCompile(`^(guest/|dc/)?([A-Za-z][A-Za-z0-9_-]+)$`)
 
 var addressRE = regexp.MustCompile(`^[0-9A-Fa-f:.]+(/\d+)?$`)
 
@@ -106,9 +111,9 @@ func checkIPorCIDR(v string) error {
 
 var portRangeRE = regexp.MustCompile(`^(\d+)(?::(\d+))?$`)
 
-// checkPorts checks a list of ports, ranges and names of services, or of ICMP's
+// CheckPorts checks a list of ports, ranges and names of services, or of ICMP's
 // types where those may stand.
-func checkPorts(v string, icmp bool) error {
+func CheckPorts(v string, icmp bool) error {
 	items := strings.Split(v, ",")
 	if slices.Contains(items, "") {
 		return errors.New("extraneous commas in list")
@@ -123,7 +128,7 @@ func checkPorts(v string, icmp bool) error {
 			count += n
 			continue
 		}
-		isType := icmp && (slices.Contains(icmpTypes, item) || slices.Contains(icmpv6Types, item))
+		isType := icmp && (slices.Contains(ICMPTypes, item) || slices.Contains(ICMPv6Types, item))
 		if !isType && !slices.Contains(services, item) {
 			return fmt.Errorf("invalid port '%s'", item)
 		}
@@ -162,16 +167,16 @@ const (
 	maxAliasName = 64
 )
 
-// checkAddresses checks one end of a rule and returns its IP version, "" of a
+// CheckAddresses checks one end of a rule and returns its IP version, "" of a
 // name.
-func checkAddresses(v string) (string, error) {
+func CheckAddresses(v string) (string, error) {
 	switch {
 	case strings.HasPrefix(v, "+") && !strings.ContainsAny(v[1:], " \t\n"):
 		if len(v) > maxSetName+1 {
 			return "", errors.New("ipset name too long")
 		}
 		return "", nil
-	case aliasNameRE.MatchString(v):
+	case AliasNameRE.MatchString(v):
 		if len(v) > maxAliasName {
 			return "", errors.New("alias name too long")
 		}
@@ -187,10 +192,10 @@ func checkAddresses(v string) (string, error) {
 		if err := checkElement(item); err != nil {
 			return "", err
 		}
-		if version != "" && version != ipVersion(item) {
+		if version != "" && version != IPVersion(item) {
 			return "", fmt.Errorf("detected mixed ipv4/ipv6 addresses in address list '%s'", v)
 		}
-		version = ipVersion(item)
+		version = IPVersion(item)
 	}
 	if ranges && len(items) > 1 {
 		return "", errors.New("you can't use a range in a list")
@@ -226,4 +231,12 @@ func whyNoAddress(v string) string {
 		}
 	}
 	return fmt.Sprintf("Invalid chars in IP %s", address)
+}
+
+// IPVersion is "4" or "6", for an address or a network.
+func IPVersion(cidr string) string {
+	if strings.Contains(cidr, ":") {
+		return "6"
+	}
+	return "4"
 }

@@ -1,0 +1,66 @@
+package apischema
+
+import (
+	_ "embed"
+	"encoding/json"
+	"fmt"
+	"sync"
+
+	"terraform-provider-proxmox/pvelab/internal/formats"
+)
+
+//go:embed formats.json
+var formatsJSON []byte
+
+// PropertyFormats returns the keys of the property strings that the schema only names.
+var PropertyFormats = sync.OnceValue(readPropertyFormats)
+
+func readPropertyFormats() map[string]map[string]*Property {
+	var all map[string]map[string]*Property
+	if err := json.Unmarshal(formatsJSON, &all); err != nil {
+		panic(fmt.Errorf("embedded formats.json: %w", err))
+	}
+	return all
+}
+
+// Properties returns the keys of a property string, nil for any other format.
+func (f Format) Properties() map[string]*Property {
+	if f.Keys != nil {
+		return f.Keys
+	}
+	return PropertyFormats()[formats.Base(f.Name)]
+}
+
+// KnownFormat reports whether values of a named format are checked.
+func KnownFormat(name string) bool {
+	return formats.Known(name) || Format{Name: name}.Properties() != nil
+}
+
+// checkFormat checks a value against a format. A format that is not known accepts all.
+func checkFormat(f Format, value, path string, dialect Dialect) error {
+	keys := f.Properties()
+	if keys == nil {
+		return formats.Check(f.Name, value)
+	}
+	parsed, err := ParsePropertyString(keys, value, path, dialect)
+	if err != nil {
+		return err
+	}
+	return formats.CheckProperties(f.Name, parsed)
+}
+
+// setDialect points a method's formats to those of its version of PVE, and pve-qm-ide,
+// the format of a cdrom, to that of the IDE drives.
+func (m *Method) setDialect(dialect Dialect) {
+	m.dialect = dialect
+	older := map[string]bool{"pve-vm-cpu-conf": !dialect.NestedVirtFlag, "pve-priv-list": !dialect.AgentPrivileges}
+	props := m.Parameters.Properties
+	for _, p := range props {
+		if older[p.Format.Name] {
+			p.Format.Name += formats.OlderSuffix
+		}
+		if ide := props["ide[n]"]; p.Format.Name == "pve-qm-ide" && ide != nil {
+			p.Format = ide.Format
+		}
+	}
+}

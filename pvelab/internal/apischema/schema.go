@@ -1,0 +1,77 @@
+// Package apischema reads the schema of the Proxmox VE API, and verifies parameters and
+// property strings against it as PVE does.
+package apischema
+
+import (
+	"bytes"
+	"embed"
+	"encoding/json"
+	"fmt"
+	"strconv"
+)
+
+//go:embed *.jsonl
+var schemaFiles embed.FS
+
+// Dialect is how the versions of PVE differ in verifying parameters.
+type Dialect struct {
+	// BareBooleans has a property string's default key accept "yes" and "on", too.
+	BareBooleans bool
+	// RequiredByText chooses the newer text for a parameter that another one requires.
+	RequiredByText bool
+	// NestedVirtFlag allows the CPU flag nested-virt.
+	NestedVirtFlag bool
+	// AgentPrivileges allows the VM.GuestAgent privileges instead of VM.Monitor.
+	AgentPrivileges bool
+}
+
+// Schema is PVE's API: also of what the lab does not serve.
+type Schema struct {
+	// Methods are keyed by HTTP method and path, such as "GET /version".
+	Methods map[string]*Method
+}
+
+// Method is one method of PVE's API: its parameters and who may call it.
+type Method struct {
+	Method      string       `json:"method"`
+	Path        string       `json:"path"`
+	Name        string       `json:"name"`
+	Parameters  Property     `json:"parameters"`
+	Permissions *Permissions `json:"permissions"`
+	Protected   int          `json:"protected"`
+	ProxyTo     string       `json:"proxyto"`
+	AllowToken  *int         `json:"allowtoken"`
+	dialect     Dialect
+}
+
+// Permissions is a method's check: a kind of user, or an expression.
+type Permissions struct {
+	User  string `json:"user"`
+	Check []any  `json:"check"`
+}
+
+// RootIndex is the one method that PVE's schema leaves out.
+const RootIndex = "GET /"
+
+// Read reads the embedded schema of a major version of PVE.
+func Read(major int, dialect Dialect) (*Schema, error) {
+	name := strconv.Itoa(major) + ".jsonl"
+	raw, err := schemaFiles.ReadFile(name)
+	if err != nil {
+		return nil, fmt.Errorf("embedded schema: %w", err)
+	}
+	s := &Schema{Methods: map[string]*Method{RootIndex: {
+		Method: "GET", Path: "/", Name: "index", dialect: dialect, Permissions: &Permissions{User: "all"},
+		Parameters: Property{Additional: json.RawMessage("0")},
+	}}}
+	dec := json.NewDecoder(bytes.NewReader(raw))
+	for dec.More() {
+		m := &Method{}
+		if err := dec.Decode(m); err != nil {
+			return nil, fmt.Errorf("embedded schema %s: %w", name, err)
+		}
+		m.setDialect(dialect)
+		s.Methods[m.Method+" "+m.Path] = m
+	}
+	return s, nil
+}
