@@ -84,4 +84,6 @@ func foreignStateError(typeName string) *tfprotov6.Diagnostic {
 
 func isError(d *tfprotov6.Diagnostic) bool { return d.Severity == tfprotov6.DiagnosticSeverityError }
 
-func hasError(diagnostics []*tfprotov6.Diagnostic) bool { return slices.ContainsFunc(diagnostics, isError) }
+func hasError(diagnostics []*tfprotov6.Diagnostic) bool {
+	return slices.ContainsFunc(diagnostics, isError)
+}
