@@ -51,7 +51,7 @@ func (s *server) MoveResourceState(ctx context.Context, req *tfprotov6.MoveResou
 	if err != nil {
 		return nil, err
 	}
-	stub, err := json.Marshal(stubState{VMID: json.Number(found.VMID), Secret: found.secret})
+	stub, err := json.Marshal(stubState{VMID: json.Number(found.VMID), Secret: found.secret}) //nolint:gosec // The secret belongs in the state.
 	if err != nil {
 		return nil, err
 	}
