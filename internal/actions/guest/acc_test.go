@@ -65,7 +65,7 @@ action "proxmox_backup" "web" {
 		t.Fatalf("it does not tell of the backup:\n%s", output)
 	}
 	acctest.Must(t, target.Hand.Task(ctx, http.MethodDelete, "/nodes/"+target.Node+"/storage/local/content/"+backup, nil))
-	if output = acctest.MustRun(t, workspace, "destroy", "-auto-approve"); !strings.Contains(output, "has snapshots, which go with it") {
+	if output = acctest.MustRun(t, workspace, "destroy", "-auto-approve"); !strings.Contains(output, "has snapshots, which are deleted with it") {
 		t.Errorf("it does not tell of the snapshot:\n%s", output)
 	}
 }

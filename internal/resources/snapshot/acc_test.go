@@ -18,7 +18,7 @@ func TestAccSnapshot(t *testing.T) {
 	acctest.Must(t, workspace.Write(target.Here(target.Provider()+target.VMWithSnapshot("acc-snapshot"))))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	acctest.EmptyPlan(t, workspace)
-	if output := acctest.MustRun(t, workspace, "destroy", "-auto-approve"); !strings.Contains(output, "has snapshots, which go with it") {
+	if output := acctest.MustRun(t, workspace, "destroy", "-auto-approve"); !strings.Contains(output, "has snapshots, which are deleted with it") {
 		t.Errorf("it does not tell of the snapshot:\n%s", output)
 	}
 }
