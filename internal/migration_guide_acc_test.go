@@ -1,7 +1,6 @@
 package internal_test
 
 import (
-	"fmt"
 	"strconv"
 	"strings"
 	"testing"
@@ -48,8 +47,11 @@ func followMigration(t *testing.T, guide string) {
 	unchanged(t, workspace)
 	if vm := acctest.Resource(t, workspace, "proxmox_vm.web"); vm.Values["marked"] != true || vm.Values["description"] != "made elsewhere" {
 		t.Errorf("the VM is %v", vm.Values)
-	} else if init := fmt.Sprint(vm.Values["cloud_init"]); !strings.Contains(init, "ops") {
-		t.Errorf("cloud-init is given %s", init)
+	}
+	config, err := target.Hand.Config(t.Context(), vmid)
+	acctest.Must(t, err)
+	if config["ciuser"] != "ops" {
+		t.Errorf("the cloud-init user is %q", config["ciuser"])
 	}
 
 	acctest.Must(t, workspace.Write(target.Provider()+"removed {\n  from = proxmox_vm.web\n  lifecycle {\n    destroy = false\n  }\n}\n"))
