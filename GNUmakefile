@@ -53,7 +53,7 @@ unit: ## Run the tests that need no CLI
 	TF_ACC= go test -timeout $(TIMEOUT) -parallel 8 $(TESTFLAGS) $(PKG)
 
 .PHONY: cover
-cover: ## Measure what the tests without a CLI run of each package, and fail below the bars
+cover: ## Measure what the tests without a CLI run of each package, and fail below the thresholds
 	scripts/cover.sh
 
 # The packages that have acceptance tests: the others would be built in vain.
@@ -89,15 +89,15 @@ REAL_CHAOS ?= 300
 REAL_NODES ?= 1
 
 .PHONY: storm
-storm: ## Run the part of chaos that a real node can bear, there or on the lab
+storm: ## Run the fault tests that can run on a real node, there or on the lab
 	TF_ACC=1 CHAOS_SECONDS=$(REAL_CHAOS) REAL_NODES=$(REAL_NODES) scripts/with-cli.sh go test -count=1 -timeout $(TIMEOUT) -v -run TestAccStorm ./internal/chaos
 
 .PHONY: live-test
-live-test: build ## Look whether the node of PROXMOX_ENDPOINT has what the provider needs; change nothing
+live-test: build ## Check whether the node of PROXMOX_ENDPOINT has what the provider needs; change nothing
 	scripts/with-cli.sh go run ./internal/live
 
 .PHONY: lifecycle-test
-lifecycle-test: build ## The same, then create, change and destroy a VM there, beside a stranger of the same name
+lifecycle-test: build ## The same, then create, change and destroy a VM there, and check that an unmanaged VM of the same name is untouched
 	scripts/with-cli.sh go run ./internal/live -lifecycle
 
 .PHONY: race
@@ -109,7 +109,7 @@ lint: ## Check style and the import arrows
 	$(TOOL) golangci-lint run --allow-serial-runners
 
 .PHONY: vuln
-vuln: ## Look for known weaknesses in the code that is called (asks Go's database of them)
+vuln: ## Check for known vulnerabilities in the code that is called (asks Go's database of them)
 	go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
 
 .PHONY: size

@@ -57,7 +57,8 @@ func TestAccMockProvider(t *testing.T) {
 	output := acctest.Unwrap(acctest.MustRun(t, workspace, "test"))
 	problems := strings.Count(output, "Error:")
 	for _, match := range echoedByOpenTofu.FindAllStringSubmatch(output, -1) {
-		if regexp.MustCompile(`(?ms)^resource "` + match[1] + `"(?:[^\n]|\n[^}])*` + match[2] + `[^}]*\b` + match[3] + ` +=`).Match(examples) {
+		const inBlock = `(?:[^\n]|\n[^}])*`
+		if regexp.MustCompile(`(?m)^resource "` + match[1] + `"` + inBlock + match[2] + inBlock + `\b` + match[3] + ` +=`).Match(examples) {
 			problems--
 		}
 	}

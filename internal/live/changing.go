@@ -52,7 +52,7 @@ func changing(n *node, w *cli.Workspace) []step {
 		{name: "change in place", do: l.change},
 		{name: "drift is seen and repaired", do: l.drift},
 		{name: "destroy", do: l.destroy},
-		{name: "the stranger is untouched", do: l.untouched},
+		{name: "the unmanaged VM is untouched", do: l.untouched},
 		{name: "clean up", do: l.cleanUp, always: true},
 	}
 }
@@ -121,7 +121,7 @@ func (l *lifecycle) create(ctx context.Context) (string, error) {
 		return "", err
 	}
 	if l.vmid == l.stranger {
-		return "", fmt.Errorf("the stranger was taken for the VM")
+		return "", fmt.Errorf("the provider took over the unmanaged VM of the same name")
 	}
 	return fmt.Sprintf("VM %d", l.vmid), nil
 }
@@ -161,7 +161,7 @@ func (l *lifecycle) destroy(ctx context.Context) (string, error) {
 		return "", err
 	}
 	if len(held) != 1 || held[0].VMID != l.stranger {
-		return "", fmt.Errorf("the range holds %v, and not the stranger alone", held)
+		return "", fmt.Errorf("the range contains %v, but should contain only the unmanaged VM", held)
 	}
 	return fmt.Sprintf("VM %d is gone", l.vmid), nil
 }
@@ -174,7 +174,7 @@ func (l *lifecycle) untouched(ctx context.Context) (string, error) {
 	if !maps.Equal(l.before, after) {
 		return "", fmt.Errorf("VM %d was %v and is %v", l.stranger, l.before, after)
 	}
-	return fmt.Sprintf("VM %d is as it was made", l.stranger), nil
+	return fmt.Sprintf("VM %d is unchanged", l.stranger), nil
 }
 
 // cleanUp destroys what this run has made, whatever else failed: the range was free,

@@ -44,7 +44,7 @@ func runDemo(ctx context.Context, options cli.Options, out io.Writer) error {
 	}
 	defer func() { _ = lab.Close() }()
 	d := &demo{out: out, lab: lab}
-	d.say("The lab plays a Proxmox VE cluster of three nodes at %s.", lab.URL())
+	d.say("The lab simulates a Proxmox VE cluster of three nodes at %s.", lab.URL())
 	if err := d.prepare(options); err != nil {
 		return err
 	}
@@ -99,7 +99,7 @@ func (d *demo) apply(ctx context.Context) error {
 }
 
 func (d *demo) planIsEmpty(ctx context.Context) error {
-	d.say("Planning again: nothing may be left to do.")
+	d.say("Planning again: there should be no changes.")
 	changes, _, err := d.workspace.Plan(ctx)
 	if err != nil {
 		return err
@@ -116,7 +116,7 @@ func (d *demo) changeByHand(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.say("Changing demo-small (VM %d) by hand through the API: another description and the tag of somebody else.", vmid)
+	d.say("Changing demo-small (VM %d) by hand through the API: another description and an extra tag.", vmid)
 
 	config, err := d.hand.Config(ctx, vmid)
 	if err != nil {

@@ -29,8 +29,8 @@ func TestConnect_names(t *testing.T) {
 	}{
 		"whole":      {nil, ""},
 		"two absent": {map[string]string{"PROXMOX_NODE": "", "PROXMOX_VMID_RANGE": ""}, "set PROXMOX_NODE, PROXMOX_VMID_RANGE"},
-		"template":   {map[string]string{"PROXMOX_TEMPLATE_VMID": "debian"}, "PROXMOX_TEMPLATE_VMID is no number"},
-		"range":      {map[string]string{"PROXMOX_VMID_RANGE": "20000-20001"}, "ten ids at least"},
+		"template":   {map[string]string{"PROXMOX_TEMPLATE_VMID": "debian"}, "PROXMOX_TEMPLATE_VMID is not a number"},
+		"range":      {map[string]string{"PROXMOX_VMID_RANGE": "20000-20001"}, "at least ten ids"},
 		"CA":         {map[string]string{"PROXMOX_CA_FILE": "/nowhere/ca.pem"}, "PROXMOX_CA_FILE"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -37,7 +37,7 @@ func main() {
 }
 
 // errFailed says that a row of the table is not as it should be.
-var errFailed = errors.New("not all is well: see the table")
+var errFailed = errors.New("some checks failed: see the table")
 
 func run(ctx context.Context, demo, lifecycle bool) error {
 	dir, err := os.MkdirTemp("", "proxmox-live-")

@@ -45,10 +45,10 @@ func connect(getenv func(string) string) (*node, error) {
 
 	var err error
 	if n.template, err = strconv.Atoi(template); err != nil {
-		return nil, fmt.Errorf("PROXMOX_TEMPLATE_VMID is no number: %q", template)
+		return nil, fmt.Errorf("PROXMOX_TEMPLATE_VMID is not a number: %q", template)
 	}
 	if _, err = fmt.Sscanf(vmids, "%d-%d", &n.first, &n.last); err != nil || n.last-n.first < 9 {
-		return nil, fmt.Errorf("PROXMOX_VMID_RANGE has to be first-last with ten ids at least: %q", vmids)
+		return nil, fmt.Errorf("PROXMOX_VMID_RANGE must be first-last, with at least ten ids: %q", vmids)
 	}
 	var ca []byte
 	if n.caFile != "" {

@@ -72,7 +72,7 @@ func reading(n *node, w *cli.Workspace) []step {
 			}
 			return fmt.Sprintf("nodes %v, template %v, %v guests", outputs["nodes"], outputs["template"], outputs["guests"]), err
 		}},
-		{name: "what a VM takes", do: func(context.Context) (string, error) {
+		{name: "prerequisites of a VM", do: func(context.Context) (string, error) {
 			if outputs["ready"] != true {
 				return "", fmt.Errorf("the token or the cluster is not ready: %s", problems(outputs["conditions"]))
 			}
@@ -84,7 +84,7 @@ func reading(n *node, w *cli.Workspace) []step {
 				return "", err
 			}
 			if after := ids(held); !slices.Equal(before, after) {
-				return "", fmt.Errorf("the range has the guests %v, and had %v: others work in it, too?", after, before)
+				return "", fmt.Errorf("the guests in the range changed to %v from %v: does something else use the range?", after, before)
 			}
 			return fmt.Sprintf("the same %d guests in the range", len(held)), nil
 		}},

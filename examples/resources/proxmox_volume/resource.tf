@@ -6,9 +6,7 @@ resource "proxmox_volume" "data" {
   node     = "pve1"
   size_gib = 100
 
-  lifecycle {
-    prevent_destroy = true
-  }
+  # To protect the data from terraform destroy too, add lifecycle { prevent_destroy = true }.
 }
 
 # Changing template destroys and recreates the VM. The new one has the same data at its first boot.
