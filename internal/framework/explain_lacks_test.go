@@ -16,7 +16,7 @@ func TestAddLacks(t *testing.T) {
 	t.Parallel()
 
 	clone := privileges.Lack{Path: "/vms/9000", Privilege: "VM.Clone", Capability: "vm.create", Need: privileges.Need{Why: "clone the template"}}
-	space := privileges.Lack{Path: "/storage/x", Privilege: "Datastore.AllocateSpace", Need: privileges.Need{Why: "make disks on the storage"}}
+	space := privileges.Lack{Path: "/storage/x", Privilege: "Datastore.AllocateSpace", Need: privileges.Need{Why: "create disks on the storage"}}
 	perhaps := privileges.Lack{Path: "/vms/{vmid}", Privilege: "VM.Audit", Proof: privileges.Inferred}
 	some := proxmox.Permissions{"/": {"Sys.Audit": true}}
 
