@@ -188,7 +188,7 @@ func TestFenceNodeStaysOn(t *testing.T) {
 
 	for says, status := range map[string]pvelab.Fault{
 		"is still online":                          {Method: "POST", Path: "/nodes/pve2/status", Status: 200},
-		"whether node pve2 is still online cannot": {Method: "GET", Path: "/cluster/status", Status: 500, Text: "no status"},
+		"unknown whether node pve2 is still online": {Method: "GET", Path: "/cluster/status", Status: 500, Text: "no status"},
 	} {
 		clock := &pollClock{}
 		b := newFenceBench(t, "9.2", func(o *proxmox.Options) { o.Clock = clock })

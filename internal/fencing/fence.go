@@ -236,7 +236,7 @@ func (e *BegunError) Error() string { return e.Err.Error() + "; " + e.Outcome() 
 func (e *BegunError) Outcome() string {
 	switch {
 	case e.Unread != nil:
-		return "what it has stopped by now cannot be read: " + e.Unread.Error()
+		return "cannot read what it has stopped so far: " + e.Unread.Error()
 	case len(e.Taken) == 0:
 		return "nothing is stopped by now"
 	}

@@ -106,13 +106,13 @@ func checkPrecondition(ctx context.Context, c *proxmox.Client, p Precondition) e
 	job, found, err := c.Replication.Job(ctx, p.Job)
 	switch {
 	case err != nil:
-		return refusedBy(CheckReplication, err, "how recent the replica of job %s is cannot be told", p.Job)
+		return refusedBy(CheckReplication, err, "cannot determine the age of the replica of job %s", p.Job)
 	case !found:
 		return refuse(CheckReplication, "there is no replication job %s, or the token may not see it (VM.Audit on its guest)", p.Job)
 	}
 	now, err := c.Replication.Now(ctx, job.Source)
 	if err != nil {
-		return refusedBy(CheckReplication, err, "how recent the replica of job %s is cannot be told", p.Job)
+		return refusedBy(CheckReplication, err, "cannot determine the age of the replica of job %s", p.Job)
 	}
 	if problems := job.Problems(now, p.MaxLag); len(problems) > 0 {
 		return refuse(CheckReplication, "the replica is not ready: %s", problems[0])
@@ -148,7 +148,7 @@ func beforeStop(ctx context.Context, c *proxmox.Client, f Request, config *proxm
 	status := a.Status
 	ha, err := haOf(ctx, c, status, proxmox.KindVM)
 	if err != nil && f.RequireDurable {
-		return Before{}, refusedBy(CheckHA, err, "HA manages VM %d, and what it wants cannot be read", f.VMID)
+		return Before{}, refusedBy(CheckHA, err, "HA manages VM %d, and its requested state cannot be read", f.VMID)
 	}
 	switch {
 	case ha.State == proxmox.HAError || status.HA.State == proxmox.HAError:
@@ -264,7 +264,7 @@ func noStatus(f Request, err error, proof *Proof) error {
 	if !apierrors.IsUnavailable(err) && !apierrors.IsNotFound(err) {
 		return err
 	}
-	proof.check(CheckStopped, false, Unknown, "VM %d cannot be asked for: %v", f.VMID, err)
+	proof.check(CheckStopped, false, Unknown, "VM %d cannot be queried: %v", f.VMID, err)
 	return nil
 }
 
@@ -316,7 +316,7 @@ func proveHA(ctx context.Context, c *proxmox.Client, status proxmox.GuestStatus,
 	}
 	ha, err := haOf(ctx, c, status, kind)
 	if err != nil {
-		proof.check(CheckHA, false, Transient, "HA manages %s %d, and what it wants cannot be read: %v", kind, status.VMID, err)
+		proof.check(CheckHA, false, Transient, "HA manages %s %d, and its requested state cannot be read: %v", kind, status.VMID, err)
 		return status.HA.State == proxmox.HAStopped
 	}
 	return proof.judgeHA(kind, status.VMID, ha)

@@ -67,7 +67,7 @@ func fenceNode(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before
 func (n *nodeFence) admit(ctx context.Context) (Before, error) {
 	c, f := n.c, n.f
 	if !f.Foreign {
-		return Before{}, refuse(CheckScope, "fencing node %s stops guests of others: it takes foreign = true", f.Node)
+		return Before{}, refuse(CheckScope, "fencing node %s stops unmanaged guests: it requires foreign = true", f.Node)
 	}
 	var err error
 	if n.permit, _, err = c.Gate.FenceNode(ctx, f.Node); err != nil {
@@ -82,7 +82,7 @@ func (n *nodeFence) admit(ctx context.Context) (Before, error) {
 	}
 	ha, err := c.HA.Status(ctx)
 	if err != nil {
-		return Before{}, refusedBy(CheckHA, err, "what HA wants cannot be read")
+		return Before{}, refusedBy(CheckHA, err, "the requested HA states cannot be read")
 	}
 	if err := n.checkGuests(ctx, guests, ha); err != nil {
 		return Before{}, err
@@ -104,7 +104,7 @@ func beforeNode(guests []nodeGuest, ha proxmox.HAStatus) Before {
 	return before
 }
 
-const unseen = "the token may not see every guest of node %s, so that nobody could tell whether one still runs: it takes VM.Audit on /vms"
+const unseen = "the token may not see every guest of node %s, so it cannot verify that none runs: this requires VM.Audit on /vms"
 
 const unseenTasks = "a backup that has unlocked a guest and is about to restart it would be overlooked: seeing its task takes Sys.Audit on /nodes/%s"
 
@@ -244,7 +244,7 @@ func (n *nodeFence) round(ctx context.Context) (left []string, err error) {
 	}
 	ha, err := n.c.HA.Status(ctx)
 	if err != nil {
-		return []string{fmt.Sprintf("what HA wants cannot be read: %v", err)}, passing(err)
+		return []string{fmt.Sprintf("the requested HA states cannot be read: %v", err)}, passing(err)
 	}
 	var due []nodeGuest
 	for _, g := range guests {
@@ -343,7 +343,7 @@ func (n *nodeFence) shutDown(ctx context.Context) error {
 		if stopped := n.c.Clock.Sleep(ctx, fencePoll); stopped != nil {
 			left := fmt.Sprintf("its guests are stopped, but node %s is still online", n.f.Node)
 			if err != nil {
-				left = fmt.Sprintf("its guests are stopped, and whether node %s is still online cannot be told", n.f.Node)
+				left = fmt.Sprintf("its guests are stopped, but it is unknown whether node %s is still online", n.f.Node)
 			}
 			return &UnprovenError{Left: []string{left}, Err: errors.Join(stopped, err)}
 		}
@@ -356,15 +356,14 @@ func proveNode(ctx context.Context, c *proxmox.Client, f Request) (Proof, error)
 	proof := newProof(c)
 	ctx, status, err := c.ProvingStatus(ctx)
 	if apierrors.IsPermission(err) || apierrors.IsNoQuorum(err) {
-		proof.check(proxmox.CheckNode, false, Unknown, "whether node %s is online cannot be told: %v", f.Node, err)
+		proof.check(proxmox.CheckNode, false, Unknown, "cannot determine whether node %s is online: %v", f.Node, err)
 		return *proof, nil
 	}
 	if err != nil {
 		return *proof, err
 	}
 	if !online(status, f.Node) {
-		proof.check(proxmox.CheckNode, false, Unknown, "node %s is offline: nothing can be asked of it, "+
-			"and only another path, such as its BMC, can prove it off", f.Node)
+		proof.check(proxmox.CheckNode, false, Unknown, "node %s is offline and cannot be queried: only another path, such as its BMC, can prove it off", f.Node)
 		return *proof, nil
 	}
 	guests, err := nodeGuests(ctx, c, f.Node)

@@ -65,7 +65,7 @@ func TestFenceRefused(t *testing.T) {
 			pvetest.NoError(t, b.admin.CreateVM(t.Context(), "pve3", 102, byhand.Params{"scsi0": "local-zfs:1"}))
 			b.call(t, http.MethodPost, "/cluster/replication", byhand.Params{"id": "102-0", "type": "local", "target": "pve1"})
 			pvetest.NoError(t, b.Faults().NodeOffline("pve3"))
-		}, check: CheckReplication, says: "cannot be told"},
+		}, check: CheckReplication, says: "cannot determine the age"},
 		{name: "a template", fence: stop, setup: func(t *testing.T, b *fenceBench) {
 			pvetest.NoError(t, b.admin.Task(t.Context(), http.MethodPost, pvetest.VMPath("pve2", 101, "status", "stop"), nil))
 			pvetest.NoError(t, b.admin.Task(t.Context(), http.MethodPost, pvetest.VMPath("pve2", 101, "template"), nil))
@@ -104,7 +104,7 @@ func TestFenceRefused(t *testing.T) {
 		}},
 		{name: "when nobody tells which node answers", fence: node, setup: denied("/cluster/status"), check: proxmox.CheckEndpoint, says: "which node answers cannot be told"},
 		{name: "a node that does not list its containers", fence: node, setup: denied("/nodes/pve2/lxc"), check: CheckVisible, says: "cannot be listed"},
-		{name: "a node, when nobody tells what HA wants", fence: node, setup: denied("/cluster/ha/status/current"), check: CheckHA, says: "what HA wants cannot be read"},
+		{name: "a node, when nobody tells what HA wants", fence: node, setup: denied("/cluster/ha/status/current"), check: CheckHA, says: "requested HA states cannot be read"},
 		{name: "a node, without a replica", fence: with(node, func(f *Request) { f.Precondition.Job = "101-0" }), check: CheckReplication, says: "no replication job 101-0"},
 		{name: "a locked guest on the node", fence: node, setup: lockByHand("backup"), check: CheckLock, says: "locked (backup)"},
 		{name: "a node, not durable", fence: with(node, func(f *Request) { f.RequireDurable = true }), setup: func(t *testing.T, b *fenceBench) {
@@ -249,9 +249,9 @@ func TestFenceWithFewRights(t *testing.T) {
 		says   string
 	}{
 		{"a VM nobody may read", map[string]string{"/": "Sys.Audit"}, durable, "", "VM.Audit"},
-		{"what HA wants", map[string]string{"/vms": "VM.Audit VM.PowerMgmt"}, durable, CheckHA, "what it wants cannot be read"},
+		{"requested HA states", map[string]string{"/vms": "VM.Audit VM.PowerMgmt"}, durable, CheckHA, "requested state cannot be read"},
 		{"which node answers", map[string]string{"/vms": "VM.Audit VM.PowerMgmt"}, node, proxmox.CheckEndpoint, "which node answers cannot be told"},
-		{"guests of others", map[string]string{"/": "Sys.Audit", "/vms/101": "VM.Audit VM.PowerMgmt"}, node, CheckVisible, "VM.Audit on /vms"},
+		{"unmanaged guests", map[string]string{"/": "Sys.Audit", "/vms/101": "VM.Audit VM.PowerMgmt"}, node, CheckVisible, "VM.Audit on /vms"},
 		{"the plug of one", map[string]string{"/": "Sys.Audit", "/vms": "VM.Audit"}, node, CheckVisible, "VM.PowerMgmt on /vms/101"},
 		{
 			"the node's plug",

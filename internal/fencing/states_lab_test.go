@@ -97,12 +97,12 @@ func fenceCases() []fenceCase {
 		}}, Lapsed, []string{"on node pve3 now", "runs on pve3"}, proxmox.CheckNode + " " + CheckStopped},
 		{"a container's id now", stop, []deed{gone, containerByHand(101)}, Unknown, []string{"is no VM any more"}, CheckKind},
 		{"its node is offline", stop, []deed{offline}, Unknown, []string{"only another path"}, CheckStopped},
-		{"its status is not answered for", stop, []deed{silent("/nodes/.*/status/current")}, Unknown, []string{"cannot be asked for"}, CheckStopped},
+		{"its status is not answered for", stop, []deed{silent("/nodes/.*/status/current")}, Unknown, []string{"cannot be queried"}, CheckStopped},
 		{
 			"it is moved between two questions", stop,
 			[]deed{failing("/nodes/.*/status/current", 500, "Configuration file 'nodes/pve2/qemu-server/101.conf' does not exist")},
 			Unknown,
-			[]string{"cannot be asked for"},
+			[]string{"cannot be queried"},
 			CheckStopped,
 		},
 
@@ -189,6 +189,6 @@ func TestFenceUnreadable(t *testing.T) {
 		b.call(t, http.MethodPut, "/access/acl", byhand.Params{"path": "/", "roles": "Subject1-0", "users": "subject1@pve", "delete": 1})
 		proof, err = Prove(t.Context(), few.client, node)
 		pvetest.NoError(t, err)
-		wantState(t, proof, Unknown, "whether node pve2 is online cannot be told")
+		wantState(t, proof, Unknown, "cannot determine whether node pve2 is online")
 	})
 }

@@ -56,13 +56,13 @@ func TestPurposes(t *testing.T) {
 
 	for _, test := range []struct{ path, privilege, want string }{
 		{"/vms/9000", "VM.Clone", "clone the template (vm.create)"},
-		{"/pool/terraform", "VM.Allocate", "make and destroy guests (vm.create, vm.create-without-template, "},
+		{"/pool/terraform", "VM.Allocate", "create and destroy guests (vm.create, vm.create-without-template, "},
 		{"/pool/terraform/id-20000", "Pool.Allocate", "reserve ids as pools within the pool (id-ledger)"},
 		{"/sdn/zones/localnetwork/vmbr0/20", "SDN.Use", "attach a guest to the bridge (vm.create, vm.create-without-template, vm.restore, "},
 		{"/sdn/zones/lab/web", "SDN.Use", "attach a guest to the bridge (vm.create, vm.create-without-template, vm.restore, "},
-		{"/", "Sys.Audit", "see the cluster's members and which node answers (cluster.identity, "},
+		{"/", "Sys.Audit", "list the cluster's members and identify the node that responds (cluster.identity, "},
 		{"/vms/100", "VM.Monitor", "ask the guest's agent (vm.addresses, "},
-		{"/vms/100", "VM.Audit", "read the guest and the marker that tells whose it is (vm.create, vm.create-without-template, vm.restore, "},
+		{"/vms/100", "VM.Audit", "read the guest and its ownership marker (vm.create, vm.create-without-template, vm.restore, "},
 		{"/vms/100", "Mapping.Use", ""},
 		{"/nodes/pve1", "VM.Clone", ""},
 	} {
@@ -78,7 +78,7 @@ func TestPurposesAreFew(t *testing.T) {
 	t.Parallel()
 
 	all := strings.Join(Purposes("/vms/100", "VM.Audit"), "\n")
-	if strings.Count(all, "the marker") != 1 || !strings.Contains(all, " more)") || strings.Contains(all, "vm.nics") {
+	if strings.Count(all, "read the guest and its ownership marker") != 1 || !strings.Contains(all, " more)") || strings.Contains(all, "vm.nics") {
 		t.Errorf("VM.Audit is for:\n%s", all)
 	}
 }

@@ -27,29 +27,29 @@ const (
 
 // Needs that several capabilities share.
 var (
-	needAudit      = Need{Path: guestPath, Privilege: "VM.Audit", Why: "read the guest and the marker that tells whose it is"}
-	needAllocate   = Need{Path: guestPath, Privilege: "VM.Allocate", Why: "make and destroy guests"}
+	needAudit      = Need{Path: guestPath, Privilege: "VM.Audit", Why: "read the guest and its ownership marker"}
+	needAllocate   = Need{Path: guestPath, Privilege: "VM.Allocate", Why: "create and destroy guests"}
 	NeedPower      = Need{Path: guestPath, Privilege: "VM.PowerMgmt", Why: "start and stop guests"}
 	needOptions    = Need{Path: guestPath, Privilege: "VM.Config.Options", Why: "write name, marker, tags and options"}
 	needCPU        = Need{Path: guestPath, Privilege: "VM.Config.CPU", Only: "cpu", Why: "set cores and CPU type"}
 	needMemory     = Need{Path: guestPath, Privilege: "VM.Config.Memory", Only: "memory", Why: "set the memory"}
 	needDisks      = Need{Path: guestPath, Privilege: "VM.Config.Disk", Only: "disks", Why: "grow and change disks"}
-	needNewDisk    = Need{Path: imagesPath, Privilege: "Datastore.AllocateSpace", Why: "make disks on the storage"}
+	needNewDisk    = Need{Path: imagesPath, Privilege: "Datastore.AllocateSpace", Why: "create disks on the storage"}
 	needAddDisk    = Need{Path: guestPath, Privilege: "VM.Config.Disk", Why: "add the disk"}
 	needNetwork    = Need{Path: guestPath, Privilege: "VM.Config.Network", Only: "network", Why: "set network devices"}
 	needBridge     = Need{Path: bridgePath, Privilege: "SDN.Use", Only: "network", Why: "attach a guest to the bridge"}
-	needCluster    = Need{Path: rootPath, Privilege: "Sys.Audit", Why: "see the cluster's members and which node answers"}
+	needCluster    = Need{Path: rootPath, Privilege: "Sys.Audit", Why: "list the cluster's members and identify the node that responds"}
 	needHA         = Need{Path: rootPath, Privilege: "Sys.Audit", Why: "see whether the HA manager would start the guest again"}
 	needAgent      = Need{Path: guestPath, Privilege: "VM.GuestAgent.Audit", Privilege8: "VM.Monitor", Instead: "VM.GuestAgent.Unrestricted", Why: "ask the guest's agent"}
 	needLinkBridge = Need{Path: bridgePath, Privilege: "SDN.Use", Why: "write a device that is attached to the bridge"}
-	needList       = Need{Path: guestPath, Privilege: "VM.Audit", Why: "have the guest in PVE's lists"}
+	needList       = Need{Path: guestPath, Privilege: "VM.Audit", Why: "see the guest in Proxmox VE's lists"}
 	NeedSight      = Need{Path: guestsPath, Privilege: "VM.Audit", Why: "see every guest of the node, so that none is overlooked"}
 	NeedShutdown   = Need{Path: nodePath, Privilege: "Sys.PowerMgmt", Why: "shut the node down"}
 	needHardware   = Need{Path: guestPath, Privilege: "VM.Config.HWType", Why: "set the hardware"}
 	needCDROM      = Need{Path: guestPath, Privilege: "VM.Config.CDROM", Why: "attach the image to the VM"}
 	needImage      = Need{Path: isoPath, Privilege: "Datastore.Audit", Instead: "Datastore.AllocateSpace", Why: "use the image"}
-	needReplicate  = Need{Path: guestPath, Privilege: "VM.Replicate", Path8: "/storage", Privilege8: "Datastore.Allocate", Why: "make, change and remove replication jobs"}
-	needPrivileged = Need{Path: rootPath, Privilege: "Sys.Modify", Why: "make a privileged container, whose root is the node's root"}
+	needReplicate  = Need{Path: guestPath, Privilege: "VM.Replicate", Path8: "/storage", Privilege8: "Datastore.Allocate", Why: "create, change and remove replication jobs"}
+	needPrivileged = Need{Path: rootPath, Privilege: "Sys.Modify", Why: "create a privileged container, whose root is the node's root"}
 	needLink       = Need{Path: guestPath, Privilege: "VM.Config.Network", Why: "change the device's link"}
 )
 
@@ -74,13 +74,13 @@ var restoreNeeds = []Need{
 // backupNeeds are what a backup takes.
 var backupNeeds = []Need{
 	{Path: guestPath, Privilege: "VM.Backup", Why: "back the guest up"},
-	{Path: backupPath, Privilege: "Datastore.AllocateSpace", Why: "bring backups to the storage"},
+	{Path: backupPath, Privilege: "Datastore.AllocateSpace", Why: "store backups on the storage"},
 	needAudit,
 }
 
 // imageNeeds are what files on a storage take.
 var imageNeeds = []Need{
-	{Path: storagePath, Privilege: "Datastore.AllocateTemplate", Why: "bring images and templates to the storage"},
+	{Path: storagePath, Privilege: "Datastore.AllocateTemplate", Why: "upload and download images and templates to the storage"},
 	{Path: storagePath, Privilege: "Datastore.Audit", Instead: "Datastore.AllocateSpace", Why: "see the files of the storage"},
 	{Path: storagePath, Privilege: "Datastore.Allocate", Why: "delete images and templates"},
 }
@@ -89,41 +89,41 @@ var imageNeeds = []Need{
 var containerNeeds = []Need{
 	{Path: vztmplPath, Privilege: "Datastore.Audit", Instead: "Datastore.AllocateSpace", Only: "template", Why: "unpack a container template from the storage"},
 	needAllocate, needAudit, needOptions, NeedPower, needCPU, needMemory,
-	{Path: guestPath, Privilege: "VM.Config.Disk", Why: "make the root volume and mount points"},
+	{Path: guestPath, Privilege: "VM.Config.Disk", Why: "create the root volume and mount points"},
 	{Path: guestPath, Privilege: "VM.Config.Network", Why: "set a container's host name, network devices and resolver"},
-	{Path: rootdirPath, Privilege: "Datastore.AllocateSpace", Why: "make volumes on the storage"},
+	{Path: rootdirPath, Privilege: "Datastore.AllocateSpace", Why: "create volumes on the storage"},
 	needBridge,
 }
 
 var capabilities = []Capability{
 	{
-		Name: "cluster.identity", Doc: "Tell which cluster answers: `cluster` in the provider block, and `proxmox_connection`",
+		Name: "cluster.identity", Doc: "Identify the cluster: `cluster` in the provider block, and `proxmox_connection`",
 		Needs: []Need{needCluster},
 	},
 	{
-		Name: "vm.create", Doc: "Make, change, start, stop and destroy VMs: `proxmox_vm`",
+		Name: "vm.create", Doc: "Create, change, start, stop and destroy VMs: `proxmox_vm`",
 		Needs: append([]Need{
 			{Path: templatePath, Privilege: "VM.Clone", Only: "template", Why: "clone the template"},
 			{Path: templatePath, Privilege: "VM.Audit", Only: "template", Why: "read the template"},
 		}, vmNeeds...),
 	},
 	{
-		Name: "vm.create-without-template", Doc: "Make, change, start, stop and destroy VMs without a template: `proxmox_vm`",
+		Name: "vm.create-without-template", Doc: "Create, change, start, stop and destroy VMs without a template: `proxmox_vm`",
 		Needs: append(slices.Clone(vmNeeds), needHardware),
 	},
 	{
-		Name: "vm.restore", Doc: "Make a VM from a backup: `restore_from`",
+		Name: "vm.restore", Doc: "Create a VM from a backup: `restore_from`",
 		Needs: append(slices.Clone(restoreNeeds), needNewDisk, needBridge),
 	},
 	{
-		Name: "vm.import", Doc: "Make a VM's disk from an image: `import_from`",
+		Name: "vm.import", Doc: "Create a VM's disk from an image: `import_from`",
 		Needs: []Need{
 			{Path: importPath, Privilege: "Datastore.Audit", Instead: "Datastore.AllocateSpace", Why: "read the image"},
 			needNewDisk, needAddDisk, needAudit,
 		},
 	},
 	{
-		Name: "vm.copy-disk", Doc: "Make a VM's disk from another VM's: `import_from`",
+		Name: "vm.copy-disk", Doc: "Create a VM's disk from another VM's: `import_from`",
 		Needs: []Need{{Path: sourcePath, Privilege: "VM.Clone", Why: "copy another VM's disk"}, needNewDisk, needAddDisk, needAudit},
 	},
 	{
@@ -135,7 +135,7 @@ var capabilities = []Capability{
 		},
 	},
 	{
-		Name: "vm.cloud-init-regenerate", Doc: "Make the image in a running VM's cloud-init drive anew when `cloud_init` changes",
+		Name: "vm.cloud-init-regenerate", Doc: "Regenerate a running VM's cloud-init drive when `cloud_init` changes",
 		Needs: []Need{{Path: guestPath, Privilege: "VM.Config.Cloudinit", Only: "cloud_init", Why: "regenerate the cloud-init drive"}, needAudit},
 	},
 	{
@@ -182,11 +182,11 @@ var capabilities = []Capability{
 		Needs: []Need{{Path: guestPath, Privilege: "VM.Migrate", Why: "migrate the guest to another node"}, needAudit},
 	},
 	{
-		Name: "vm.create-elsewhere", Doc: "Make a VM on another node than its template, where not all of their storages are shared",
+		Name: "vm.create-elsewhere", Doc: "Create a VM on another node than its template, where not all of their storages are shared",
 		Needs: []Need{
 			{Path: guestPath, Privilege: "VM.Migrate", Why: "migrate the guest to another node"},
 			{Path: guestPath, Privilege: "VM.Config.Disk", Why: "choose the storage that its disks are copied to"},
-			{Path: imagesPath, Privilege: "Datastore.AllocateSpace", Why: "make disks on the storage"},
+			{Path: imagesPath, Privilege: "Datastore.AllocateSpace", Why: "create disks on the storage"},
 			needAudit,
 		},
 	},
@@ -202,7 +202,7 @@ var capabilities = []Capability{
 		}, needAudit},
 	},
 	{
-		Name: "id-ledger", Doc: "Keep ids from being used again, in the pool of `defaults.pool`",
+		Name: "id-ledger", Doc: "Reserve VMIDs in the pool of `defaults.pool`, so that none is reused",
 		Needs: []Need{
 			{Path: poolPath, Privilege: "Pool.Allocate", Why: "reserve ids as pools within the pool"},
 			{Path: poolPath, Privilege: "Pool.Audit", Why: "see the ids that are reserved"},
@@ -217,27 +217,27 @@ var capabilities = []Capability{
 		},
 	},
 	{
-		Name: "container.create", Doc: "Make, change, start, stop, reinstall and destroy containers: `proxmox_container`",
+		Name: "container.create", Doc: "Create, change, start, stop, reinstall and destroy containers: `proxmox_container`",
 		Needs: containerNeeds,
 	},
 	{
-		Name: "container.clone", Doc: "Make a container that is a clone of another one",
+		Name: "container.clone", Doc: "Create a container that is a clone of another one",
 		Needs: []Need{
 			{Path: templatePath, Privilege: "VM.Clone", Why: "clone the guest"},
 			{Path: templatePath, Privilege: "VM.Audit", Why: "read the guest that is cloned"},
 			needAllocate, needAudit,
-			{Path: rootdirPath, Privilege: "Datastore.AllocateSpace", Why: "make volumes on the storage"},
+			{Path: rootdirPath, Privilege: "Datastore.AllocateSpace", Why: "create volumes on the storage"},
 			needBridge,
 		},
 	},
 	{
-		Name: "container.restore", Doc: "Make a container from a backup: `restore_from`",
+		Name: "container.restore", Doc: "Create a container from a backup: `restore_from`",
 		Needs: append(slices.Clone(restoreNeeds),
 			Need{Path: guestPath, Privilege: "VM.Config.Network", Why: "set a container's host name, network devices and resolver"},
-			Need{Path: rootdirPath, Privilege: "Datastore.AllocateSpace", Why: "make volumes on the storage"}, needBridge),
+			Need{Path: rootdirPath, Privilege: "Datastore.AllocateSpace", Why: "create volumes on the storage"}, needBridge),
 	},
 	{
-		Name: "container.privileged", Doc: "Make containers that are not unprivileged",
+		Name: "container.privileged", Doc: "Create containers that are not unprivileged",
 		Needs: append(slices.Clone(containerNeeds), needPrivileged),
 	},
 	{
@@ -245,19 +245,19 @@ var capabilities = []Capability{
 		Needs: []Need{{Path: guestPath, Privilege: "VM.Migrate", Why: "migrate the guest to another node"}, needAudit},
 	},
 	{
-		Name: "snapshot", Doc: "Make and delete snapshots of guests: `proxmox_snapshot`",
-		Needs: []Need{{Path: guestPath, Privilege: "VM.Snapshot", Why: "make and delete the guest's snapshots"}, needAudit},
+		Name: "snapshot", Doc: "Create and delete snapshots of guests: `proxmox_snapshot`",
+		Needs: []Need{{Path: guestPath, Privilege: "VM.Snapshot", Why: "create and delete the guest's snapshots"}, needAudit},
 	},
 	{
-		Name: "snapshot.rollback", Doc: "Bring a guest back to a snapshot, and start it again: the action `proxmox_rollback`",
-		Needs: []Need{{Path: guestPath, Privilege: "VM.Snapshot.Rollback", Instead: "VM.Snapshot", Why: "bring the guest back to a snapshot"}, NeedPower, needAudit},
+		Name: "snapshot.rollback", Doc: "Roll a guest back to a snapshot, and start it again: the action `proxmox_rollback`",
+		Needs: []Need{{Path: guestPath, Privilege: "VM.Snapshot.Rollback", Instead: "VM.Snapshot", Why: "roll the guest back to a snapshot"}, NeedPower, needAudit},
 	},
 	{
 		Name: "backup", Doc: "Back up a guest: the action `proxmox_backup`",
 		Needs: backupNeeds,
 	},
 	{
-		Name: "backup.prune", Doc: "Remove a guest's older backups along with it: `keep`",
+		Name: "backup.prune", Doc: "Prune a guest's older backups: `keep`",
 		Needs: append(slices.Clone(backupNeeds), Need{Path: backupPath, Privilege: "Datastore.Allocate", Why: "remove older backups"}),
 	},
 	{
@@ -270,12 +270,12 @@ var capabilities = []Capability{
 		},
 	},
 	{
-		Name: "image", Doc: "Bring images and templates to a storage and delete them: `proxmox_image`",
+		Name: "image", Doc: "Upload and delete images and container templates: `proxmox_image`",
 		Needs: imageNeeds,
 	},
 	{
-		Name: "image.url", Doc: "Have a node load them from a URL",
-		Needs: append(slices.Clone(imageNeeds), Need{Path: nodePath, Privilege: "Sys.AccessNetwork", Instead: "Sys.Modify", Why: "have the node load a file from the network"}),
+		Name: "image.url", Doc: "Download images to a node from a URL",
+		Needs: append(slices.Clone(imageNeeds), Need{Path: nodePath, Privilege: "Sys.AccessNetwork", Instead: "Sys.Modify", Why: "download a file to the node"}),
 	},
 	{
 		Name: "firewall", Doc: "Set a guest's firewall options and rules",
@@ -307,22 +307,22 @@ var capabilities = []Capability{
 		},
 	},
 	{
-		Name: "guest.ha", Doc: "Have the HA manager manage a guest: `ha`",
+		Name: "guest.ha", Doc: "Add a guest to HA: `ha`",
 		Needs: []Need{
-			{Path: rootPath, Privilege: "Sys.Console", Why: "have the HA manager manage a guest, or forget it"},
-			{Path: rootPath, Privilege: "Sys.Audit", Why: "see what the HA manager does with a guest"},
+			{Path: rootPath, Privilege: "Sys.Console", Why: "add a guest to HA, or remove it"},
+			{Path: rootPath, Privilege: "Sys.Audit", Why: "read a guest's HA status"},
 			needAudit,
 		},
 	},
 	{
-		Name: "guest.replication", Doc: "Have a guest's volumes copied to other nodes: `replication`",
+		Name: "guest.replication", Doc: "Replicate a guest's volumes to other nodes: `replication`",
 		Needs: []Need{
 			needReplicate,
 			needAudit,
 		},
 	},
 	{
-		Name: "vm.stop", Doc: "Stop a VM, and tell whether it stays stopped",
+		Name: "vm.stop", Doc: "Stop a VM, and verify that it stays stopped",
 		Needs: []Need{NeedPower, needAudit, needHA},
 	},
 	{

@@ -6,15 +6,15 @@ import "slices"
 // is tried by the tests of those.
 var objects = []Capability{
 	{
-		Name: "acl", Doc: "Give and take roles on paths: `proxmox_acl`",
-		Needs: []Need{{Path: "/{path}", Privilege: "Permissions.Modify", Why: "change who may do what there"}},
+		Name: "acl", Doc: "Grant and revoke roles on paths: `proxmox_acl`",
+		Needs: []Need{{Path: "/{path}", Privilege: "Permissions.Modify", Why: "change the permissions on the path"}},
 	},
 	{
-		Name: "acme_account", Doc: "Register, change and deactivate ACME accounts, which PVE has `root@pam` alone do, with its password: `proxmox_acme_account`",
-		Needs: []Need{{Path: rootPath, Privilege: "Sys.Modify", Why: "change ACME accounts, signed in as `root@pam`"}},
+		Name: "acme_account", Doc: "Register, change and deactivate ACME accounts, which only `root@pam` with its password may do: `proxmox_acme_account`",
+		Needs: []Need{{Path: rootPath, Privilege: "Sys.Modify", Why: "change ACME accounts, logged in as `root@pam`"}},
 	},
 	{
-		Name: "acme_plugin", Doc: "Make, change and delete ACME plugins: `proxmox_acme_plugin`",
+		Name: "acme_plugin", Doc: "Create, change and delete ACME plugins: `proxmox_acme_plugin`",
 		Needs: []Need{{Path: rootPath, Privilege: "Sys.Modify", Why: "see and change ACME plugins"}},
 	},
 	{
@@ -25,20 +25,20 @@ var objects = []Capability{
 		},
 	},
 	{
-		Name: "backup_job", Doc: "Make, change and delete backup jobs: `proxmox_backup_job`",
+		Name: "backup_job", Doc: "Create, change and delete backup jobs: `proxmox_backup_job`",
 		Needs: []Need{
-			{Path: rootPath, Privilege: "Sys.Modify", Why: "make, change and delete backup jobs"},
+			{Path: rootPath, Privilege: "Sys.Modify", Why: "create, change and delete backup jobs"},
 			{Path: rootPath, Privilege: "Sys.Audit", Why: "see backup jobs"},
-			{Path: storagePath, Privilege: "Datastore.Allocate", Why: "have backups made there"},
+			{Path: storagePath, Privilege: "Datastore.Allocate", Why: "store backups on the storage"},
 			{Path: poolPath, Privilege: "VM.Backup", Only: "pool", Why: "back up the guests of the pool"},
-			{Path: imagesPath, Privilege: "Datastore.AllocateSpace", Only: "fleecing", Why: "write there what changes during a backup"},
+			{Path: imagesPath, Privilege: "Datastore.AllocateSpace", Only: "fleecing", Why: "store fleecing images on the storage"},
 		},
 	},
 	{
 		Name: "certificate", Doc: "Upload, order and delete certificates of nodes: `proxmox_certificate`",
 		Needs: []Need{
 			{Path: nodePath, Privilege: "Sys.Modify", Only: "uploaded", Why: "change the node's certificate"},
-			{Path: rootPath, Privilege: "Sys.Modify", Only: "acme", Why: "write down the node's domains, and order a certificate for them"},
+			{Path: rootPath, Privilege: "Sys.Modify", Only: "acme", Why: "configure the node's domains, and order a certificate for them"},
 			{Path: rootPath, Privilege: "Sys.Audit", Only: "acme", Why: "see the node's domains"},
 		},
 	},
@@ -50,27 +50,27 @@ var objects = []Capability{
 		},
 	},
 	{
-		Name: "directory_mapping", Doc: "Make, change and delete mappings of directories: `proxmox_directory_mapping`",
-		Needs: []Need{{Path: "/mapping/dir", Privilege: "Mapping.Modify", Why: "make, change and delete the mapping"}},
+		Name: "directory_mapping", Doc: "Create, change and delete mappings of directories: `proxmox_directory_mapping`",
+		Needs: []Need{{Path: "/mapping/dir", Privilege: "Mapping.Modify", Why: "create, change and delete the mapping"}},
 	},
 	{
-		Name: "group", Doc: "Make, change and delete groups of users: `proxmox_group`",
-		Needs: []Need{{Path: "/access/groups", Privilege: "Group.Allocate", Why: "make, change and delete groups"}},
+		Name: "group", Doc: "Create, change and delete groups of users: `proxmox_group`",
+		Needs: []Need{{Path: "/access/groups", Privilege: "Group.Allocate", Why: "create, change and delete groups"}},
 	},
 	{
-		Name: "ha_group", Doc: "Make, change and delete HA groups, before PVE 9: `proxmox_ha_group`",
+		Name: "ha_group", Doc: "Create, change and delete HA groups, before PVE 9: `proxmox_ha_group`",
 		Needs: []Need{needHAChange, needHASight},
 	},
 	{
-		Name: "ha_rule", Doc: "Make, change and delete HA rules: `proxmox_ha_rule`",
-		Needs: []Need{needHAChange, needHASight, {Path: guestPath, Privilege: "VM.Audit", Why: "tell VMs from containers, as HA does"}},
+		Name: "ha_rule", Doc: "Create, change and delete HA rules: `proxmox_ha_rule`",
+		Needs: []Need{needHAChange, needHASight, {Path: guestPath, Privilege: "VM.Audit", Why: "distinguish VMs from containers in HA ids"}},
 	},
 	{
-		Name: "metric_server", Doc: "Make, change and delete metric servers: `proxmox_metric_server`",
-		Needs: []Need{{Path: rootPath, Privilege: "Sys.Modify", Why: "have figures sent"}, {Path: rootPath, Privilege: "Sys.Audit", Why: "see where figures are sent"}},
+		Name: "metric_server", Doc: "Create, change and delete metric servers: `proxmox_metric_server`",
+		Needs: []Need{{Path: rootPath, Privilege: "Sys.Modify", Why: "change metric servers"}, {Path: rootPath, Privilege: "Sys.Audit", Why: "read metric servers"}},
 	},
 	{
-		Name: "network_interface", Doc: "Make, change and delete network interfaces of nodes: `proxmox_network_interface`",
+		Name: "network_interface", Doc: "Create, change and delete network interfaces of nodes: `proxmox_network_interface`",
 		Needs: []Need{
 			{Path: nodePath, Privilege: "Sys.Modify", Why: "change the node's network"},
 			{Path: "/sdn/zones/localnetwork", Privilege: "SDN.Audit", Why: "see the node's bridges"},
@@ -87,72 +87,72 @@ var objects = []Capability{
 		},
 	},
 	{
-		Name: "notification_matcher", Doc: "Make, change and delete matchers of notifications: `proxmox_notification_matcher`",
-		Needs: []Need{{Path: "/mapping/notifications", Privilege: "Mapping.Modify", Why: "change who is told of what"}},
+		Name: "notification_matcher", Doc: "Create, change and delete matchers of notifications: `proxmox_notification_matcher`",
+		Needs: []Need{{Path: "/mapping/notifications", Privilege: "Mapping.Modify", Why: "change notification settings"}},
 	},
 	{
-		Name: "notification_target", Doc: "Make, change and delete targets of notifications: `proxmox_notification_target`",
-		Needs: []Need{{Path: "/mapping/notifications", Privilege: "Mapping.Modify", Why: "change who is told of what"}, {Path: rootPath, Privilege: "Sys.AccessNetwork", Instead: "Sys.Modify", Why: "have notifications sent"}},
+		Name: "notification_target", Doc: "Create, change and delete targets of notifications: `proxmox_notification_target`",
+		Needs: []Need{{Path: "/mapping/notifications", Privilege: "Mapping.Modify", Why: "change notification settings"}, {Path: rootPath, Privilege: "Sys.AccessNetwork", Instead: "Sys.Modify", Why: "send notifications"}},
 	},
 	{
-		Name: "pci_mapping", Doc: "Make, change and delete mappings of PCI devices: `proxmox_pci_mapping`",
-		Needs: []Need{{Path: "/mapping/pci", Privilege: "Mapping.Modify", Why: "make, change and delete the mapping"}},
+		Name: "pci_mapping", Doc: "Create, change and delete mappings of PCI devices: `proxmox_pci_mapping`",
+		Needs: []Need{{Path: "/mapping/pci", Privilege: "Mapping.Modify", Why: "create, change and delete the mapping"}},
 	},
 	{
-		Name: "pool", Doc: "Make, change and delete pools: `proxmox_pool`",
-		Needs: []Need{{Path: poolPath, Privilege: "Pool.Allocate", Why: "make, change and delete pools"}},
+		Name: "pool", Doc: "Create, change and delete pools: `proxmox_pool`",
+		Needs: []Need{{Path: poolPath, Privilege: "Pool.Allocate", Why: "create, change and delete pools"}},
 	},
 	{
-		Name: "realm", Doc: "Make, change and delete realms: `proxmox_realm`",
-		Needs: []Need{{Path: "/access/realm", Privilege: "Realm.Allocate", Why: "make, change and delete realms"}},
+		Name: "realm", Doc: "Create, change and delete realms: `proxmox_realm`",
+		Needs: []Need{{Path: "/access/realm", Privilege: "Realm.Allocate", Why: "create, change and delete realms"}},
 	},
 	{
-		Name: "replication_job", Doc: "Make, change and remove replication jobs of other guests: `proxmox_replication_job`",
+		Name: "replication_job", Doc: "Create, change and remove replication jobs of other guests: `proxmox_replication_job`",
 		Needs: []Need{
-			needReplicate, {Path: guestPath, Privilege: "VM.Audit", Why: "see the guest and its jobs, and whose it is"},
+			needReplicate, {Path: guestPath, Privilege: "VM.Audit", Why: "read the guest, its jobs and its ownership marker"},
 		},
 	},
 	{
-		Name: "role", Doc: "Make, change and delete roles: `proxmox_role`",
-		Needs: []Need{{Path: "/access", Privilege: "Sys.Modify", Why: "make, change and delete roles"}},
+		Name: "role", Doc: "Create, change and delete roles: `proxmox_role`",
+		Needs: []Need{{Path: "/access", Privilege: "Sys.Modify", Why: "create, change and delete roles"}},
 	},
 	{
 		Name: "sdn_apply", Doc: "Apply the networks of the cluster: `proxmox_sdn_apply`",
 		Needs: []Need{{Path: "/sdn", Privilege: "SDN.Allocate", Why: "apply changes of networks"}},
 	},
 	{
-		Name: "sdn_controller", Doc: "Make, change and delete SDN controllers: `proxmox_sdn_controller`",
-		Needs: []Need{{Path: "/sdn/controllers", Privilege: "SDN.Allocate", Why: "make, change and delete controllers"}},
+		Name: "sdn_controller", Doc: "Create, change and delete SDN controllers: `proxmox_sdn_controller`",
+		Needs: []Need{{Path: "/sdn/controllers", Privilege: "SDN.Allocate", Why: "create, change and delete controllers"}},
 	},
 	{
-		Name: "sdn_subnet", Doc: "Make, change and delete SDN subnets: `proxmox_sdn_subnet`",
-		Needs: []Need{{Path: "/sdn/zones", Privilege: "SDN.Allocate", Why: "make, change and delete subnets of networks"}},
+		Name: "sdn_subnet", Doc: "Create, change and delete SDN subnets: `proxmox_sdn_subnet`",
+		Needs: []Need{{Path: "/sdn/zones", Privilege: "SDN.Allocate", Why: "create, change and delete subnets of networks"}},
 	},
 	{
-		Name: "sdn_vnet", Doc: "Make, change and delete VNets: `proxmox_sdn_vnet`",
-		Needs: []Need{{Path: "/sdn/zones", Privilege: "SDN.Allocate", Why: "make, change and delete networks of zones"}},
+		Name: "sdn_vnet", Doc: "Create, change and delete VNets: `proxmox_sdn_vnet`",
+		Needs: []Need{{Path: "/sdn/zones", Privilege: "SDN.Allocate", Why: "create, change and delete networks of zones"}},
 	},
 	{
-		Name: "sdn_zone", Doc: "Make, change and delete SDN zones: `proxmox_sdn_zone`",
-		Needs: []Need{{Path: "/sdn/zones", Privilege: "SDN.Allocate", Why: "make, change and delete zones"}},
+		Name: "sdn_zone", Doc: "Create, change and delete SDN zones: `proxmox_sdn_zone`",
+		Needs: []Need{{Path: "/sdn/zones", Privilege: "SDN.Allocate", Why: "create, change and delete zones"}},
 	},
 	{
-		Name: "storage", Doc: "Make, change and delete storages: `proxmox_storage`",
-		Needs: []Need{{Path: "/storage", Privilege: "Datastore.Allocate", Why: "make, change and delete storages"}},
+		Name: "storage", Doc: "Create, change and delete storages: `proxmox_storage`",
+		Needs: []Need{{Path: "/storage", Privilege: "Datastore.Allocate", Why: "create, change and delete storages"}},
 	},
 	{
-		Name: "usb_mapping", Doc: "Make, change and delete mappings of USB devices: `proxmox_usb_mapping`",
-		Needs: []Need{{Path: "/mapping/usb", Privilege: "Mapping.Modify", Why: "make, change and delete the mapping"}},
+		Name: "usb_mapping", Doc: "Create, change and delete mappings of USB devices: `proxmox_usb_mapping`",
+		Needs: []Need{{Path: "/mapping/usb", Privilege: "Mapping.Modify", Why: "create, change and delete the mapping"}},
 	},
 	{
-		Name: "user", Doc: "Make, change and delete users: `proxmox_user`",
+		Name: "user", Doc: "Create, change and delete users: `proxmox_user`",
 		Needs: []Need{
 			{Path: "/access/groups", Privilege: "User.Modify", Why: "see and change users"},
-			{Path: "/access/realm/{realm}", Privilege: "Realm.AllocateUser", Why: "make and delete users of the realm"},
+			{Path: "/access/realm/{realm}", Privilege: "Realm.AllocateUser", Why: "create and delete users of the realm"},
 		},
 	},
 	{
-		Name: "user_token", Doc: "Make, change and delete API tokens: `proxmox_user_token`",
+		Name: "user_token", Doc: "Create, change and delete API tokens: `proxmox_user_token`",
 		Needs: []Need{{Path: "/access/groups", Privilege: "User.Modify", Why: "see and change users"}},
 	},
 }

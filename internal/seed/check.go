@@ -58,7 +58,7 @@ func CheckUserData(content string) error {
 	case strings.HasPrefix(lower, cloudConfig) || strings.HasPrefix(lower, "# cloud-config"):
 		return &InputError{
 			Line: lineOf(content, trimmed), Problem: "the header is not exactly " + cloudConfig,
-			Remedy: "cloud-init takes the first line as it stands, without blanks or further words",
+			Remedy: "cloud-init reads the first line literally, without blanks or further words",
 		}
 	}
 	return nil

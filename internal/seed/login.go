@@ -83,8 +83,8 @@ func CheckLogin(userData string, l Login, named bool) error {
 	}
 	if !isForCloudInit(userData) {
 		return &InputError{
-			Problem: "the user data are not cloud-init's, and the system that reads them would not hear of it",
-			Remedy:  "Say it in the user data, in that system's own words",
+			Problem: "the user data are not cloud-init's, and the system that reads them would ignore it",
+			Remedy:  "Set it in the user data, in that system's own format",
 		}
 	}
 	if !isCloudConfig(userData) {
@@ -112,7 +112,7 @@ func InspectLogin(userData string, l Login, named bool) *InputError {
 
 func (l Login) conflict(config *yaml.Node, named bool) *InputError {
 	said := func(key string) *InputError {
-		return &InputError{Problem: "the user data have " + key + " themselves, which would overrule it", Remedy: "Say it in one place"}
+		return &InputError{Problem: "the user data have " + key + " themselves, which would override it", Remedy: "Set it in one place only"}
 	}
 	password := valueOf(config, "chpasswd")
 	switch {
@@ -124,11 +124,11 @@ func (l Login) conflict(config *yaml.Node, named bool) *InputError {
 		return said("chpasswd with users")
 	case !named && valueOf(config, "user") == nil && lacksDefault(valueOf(config, "users")):
 		return &InputError{
-			Problem: "the users of the user data lack default, so that there is no user whom it could be for",
+			Problem: "the users of the user data lack default, so there is no user that it could apply to",
 			Remedy:  "Add default to them, or name the user beside the user data",
 		}
 	case (l.User != "" || l.Password != "") && isOff(valueOf(config, "vendor_data")):
-		return &InputError{Problem: "the user data turn vendor_data off, which would bring it", Remedy: "Leave that out"}
+		return &InputError{Problem: "the user data disable vendor_data, which carries it", Remedy: "Remove that setting"}
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ func TestCheckLogin(t *testing.T) {
 		"users beside the default one":     {"#cloud-config\nusers: [default, {name: bob}]\n", keys, false, ""},
 		"users without the default one":    {"#cloud-config\nusers: [{name: bob}]\n", keys, false, "lack default"},
 		"such users, and one who is named": {"#cloud-config\nusers: [{name: bob}]\n", keys, true, ""},
-		"vendor data are off":              {"#cloud-config\nvendor_data: {enabled: false}\n", user, true, "turn vendor_data off"},
+		"vendor data are off":              {"#cloud-config\nvendor_data: {enabled: false}\n", user, true, "disable vendor_data"},
 		"vendor data are off, for keys":    {"#cloud-config\nvendor_data: {enabled: false}\n", keys, false, ""},
 	} {
 		switch err := seed.CheckLogin(test.userData, test.login, test.named); {

@@ -44,8 +44,8 @@ func (a *fenceAction) Schema(_ context.Context, _ action.SchemaRequest, resp *ac
 		return s
 	}
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Fences a VM or a node once, proves it, and says so; `proxmox_fence_action` does the same and keeps the proof. " +
-			"Everything that is refused is refused before anything is stopped.",
+		MarkdownDescription: "Fences a VM or a node once, and verifies the result.\n\n" +
+			"`proxmox_fence_action` does the same and keeps the result in the state. All checks run before anything is stopped.",
 		Attributes: map[string]schema.Attribute{
 			"action": required(text("action", fences.ActionNames())),
 			"node":   required(text("node", framework.NodeName())),

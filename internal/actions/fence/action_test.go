@@ -116,7 +116,7 @@ func TestFenceActionTellsHA(t *testing.T) {
 		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": "vm:101", "state": "started"}, nil))
 		progress, diagnostics := lab.InvokeAction(t, "proxmox_fence", stop)
 		has(t, progress, "HA wants VM 101 started", "proven: fenced")
-		diagnostics.Warnings().Says(t, "HA wanted these guests started", "VM 101")
+		diagnostics.Warnings().Says(t, "The fence changed the requested HA state of these guests", "VM 101")
 		if got := status(t, lab, 101); got != "stopped" {
 			t.Errorf("the VM is %s", got)
 		}

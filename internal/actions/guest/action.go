@@ -55,10 +55,10 @@ func (a *guestAction) Schema(_ context.Context, _ action.SchemaRequest, resp *ac
 			Required: true, Validators: []validator.Int64{framework.VMID()}, MarkdownDescription: "The VM or container, inside the provider's `vmid_range`.",
 		},
 		"uid": schema.StringAttribute{
-			Optional: true, MarkdownDescription: "The guest's `uid`: another guest under its id is refused. Left out, any guest of this provider's will do.",
+			Optional: true, MarkdownDescription: "The guest's `uid`. If set, the action fails when another guest has the VMID. If omitted, any guest of this provider is accepted.",
 		},
 		"timeout": schema.StringAttribute{
-			Optional: true, Validators: []validator.String{framework.Duration()}, MarkdownDescription: fmt.Sprintf("How long it may take in all (`%s` unless given).", a.timeout),
+			Optional: true, Validators: []validator.String{framework.Duration()}, MarkdownDescription: fmt.Sprintf("The timeout of the whole action. Defaults to `%s`.", a.timeout),
 		},
 	}
 	maps.Copy(attributes, a.attributes)

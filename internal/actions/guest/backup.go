@@ -31,30 +31,31 @@ var periods = []string{"last", "hourly", "daily", "weekly", "monthly", "yearly"}
 
 var backup = &work{
 	verb: "back up", timeout: "4h",
-	doc: "Backs up a VM or a container now, and tells how far it has come and where the backup is. `restore_from` of `proxmox_vm` and `proxmox_container` makes a guest of it. " +
-		"Backups of the same node wait for each other.",
+	doc: "Backs up a VM or a container.\n\n" +
+		"The action reports its progress and the backup's volume id, which `restore_from` of `proxmox_vm` and `proxmox_container` restores. Backups on the " +
+		"same node wait for each other.",
 	attributes: map[string]schema.Attribute{
 		"storage": schema.StringAttribute{
 			Required: true, Validators: []validator.String{framework.StorageName()}, MarkdownDescription: "The storage for the backup, which allows the content `backup`.",
 		},
 		"mode": schema.StringAttribute{
 			Optional: true, Validators: []validator.String{stringvalidator.OneOf("snapshot", "suspend", "stop")},
-			MarkdownDescription: "`snapshot` (the default) lets the guest run on, `suspend` pauses it, and `stop` shuts it down meanwhile, which is the most consistent. " +
-				"A container whose storage makes no snapshots is suspended.",
+			MarkdownDescription: "`snapshot` keeps the guest running, `suspend` pauses it, and `stop` shuts it down during the backup, which is the most consistent. A container on a " +
+				"storage without snapshots is suspended. Defaults to `snapshot`.",
 		},
 		"compress": schema.StringAttribute{
-			Optional: true, Validators: []validator.String{stringvalidator.OneOf("zstd", "gzip", "lzo", "none")}, MarkdownDescription: "`zstd` (the default), `gzip`, `lzo` or `none`. A Proxmox Backup Server compresses by itself.",
+			Optional: true, Validators: []validator.String{stringvalidator.OneOf("zstd", "gzip", "lzo", "none")}, MarkdownDescription: "`zstd`, `gzip`, `lzo` or `none`. A Proxmox Backup Server uses its own compression. Defaults to `zstd`.",
 		},
 		"notes": schema.StringAttribute{
 			Optional: true, MarkdownDescription: "The backup's notes, in which `{{guestname}}`, `{{vmid}}`, `{{node}}` and `{{cluster}}` are filled in.",
 		},
 		"protected": schema.BoolAttribute{
-			Optional: true, MarkdownDescription: "Whether the backup is protected: nothing removes it until that is taken away.",
+			Optional: true, MarkdownDescription: "Whether to protect the backup from deletion and pruning.",
 		},
 		"keep": schema.SingleNestedAttribute{
 			Optional: true, Attributes: keepAttributes(),
-			MarkdownDescription: "Which of the guest's backups on the storage are kept, this one counted: all others are removed, but for protected ones. " +
-				"Left out, the storage's own settings hold. It needs `Datastore.Allocate` on the storage.",
+			MarkdownDescription: "The retention of the guest's backups on the storage, including this one. All others are pruned, except protected ones. Requires `Datastore.Allocate` " +
+				"on the storage. Defaults to the storage's retention.",
 		},
 	},
 	uses: func(ctx context.Context, config tfsdk.Config, _ *proxmox.Guest) []framework.Use {
@@ -94,9 +95,9 @@ var backup = &work{
 func keepAttributes() map[string]schema.Attribute {
 	attributes := map[string]schema.Attribute{}
 	for _, period := range periods {
-		doc := fmt.Sprintf("How many %s backups are kept: the last of each period.", period)
+		doc := fmt.Sprintf("The number of %s backups to keep: the last of each period.", period)
 		if period == "last" {
-			doc = "How many of the last backups are kept."
+			doc = "The number of most recent backups to keep."
 		}
 		attributes[period] = schema.Int64Attribute{Optional: true, Validators: []validator.Int64{int64validator.AtLeast(1)}, MarkdownDescription: doc}
 	}

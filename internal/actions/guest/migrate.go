@@ -27,16 +27,17 @@ func NewMigrate() action.Action {
 
 var migrate = &work{
 	verb: "migrate", timeout: "1h",
-	doc: "Migrates a VM or a container to another node now. A VM that runs goes on running; a container is shut down, moved, and started there. " +
-		"A resource that names another `node` brings the guest back at the next apply: list both in its `allowed_nodes`.",
+	doc: "Migrates a VM or a container to another node.\n\n" +
+		"A running VM is migrated live. A container is shut down, moved and started again. If the guest's resource sets another `node`, the next apply moves " +
+		"it back: list both nodes in its `allowed_nodes`.",
 	attributes: map[string]schema.Attribute{
 		"node": schema.StringAttribute{
-			Required: true, Validators: []validator.String{framework.NodeName()}, MarkdownDescription: "The node to migrate to. A guest that is there already stays.",
+			Required: true, Validators: []validator.String{framework.NodeName()}, MarkdownDescription: "The target node. Nothing happens if the guest is already there.",
 		},
 		"storage": schema.StringAttribute{
 			Optional: true, Validators: []validator.String{framework.StorageName()},
-			MarkdownDescription: "The storage there for volumes that have to be copied, since theirs is not shared; defaults to the one of the same name. " +
-				"PVE ignores it for a guest that HA manages, so that it is refused there.",
+			MarkdownDescription: "The target storage for volumes that are not on a shared storage. Defaults to the storage of the same name. It is rejected for a guest that HA " +
+				"manages, for which Proxmox VE ignores it.",
 		},
 	},
 	uses: func(_ context.Context, _ tfsdk.Config, guest *proxmox.Guest) []framework.Use {

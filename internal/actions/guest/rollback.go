@@ -24,9 +24,10 @@ func NewRollback() action.Action {
 
 var rollback = &work{
 	verb: "roll back", timeout: "30m",
-	doc: "Brings a VM or a container back to a snapshot, its disks and its configuration: **what was written since is lost**. PVE stops a guest that runs; it is started again afterwards, " +
-		"and goes on where it was if the snapshot holds its memory. What the rollback changes of the guest's settings shows in the next plan. " +
-		"ZFS, and storages with `snapshot-as-volume-chain`, roll back to the most recent snapshot only: another one is refused in the plan. A backup in progress is waited for.",
+	doc: "Rolls a VM or a container back to a snapshot: **all data written since is lost**.\n\n" +
+		"Disks and configuration are restored. Proxmox VE stops a running guest, and the action starts it again; it resumes where it was if the snapshot " +
+		"includes its memory. Settings that the rollback changes show as drift in the next plan. ZFS, and storages with `snapshot-as-volume-chain`, roll back " +
+		"to the most recent snapshot only, so the plan rejects any other. The action waits for a backup in progress.",
 	attributes: map[string]schema.Attribute{
 		"snapshot": schema.StringAttribute{Required: true, MarkdownDescription: "The snapshot's name."},
 	},
@@ -53,7 +54,7 @@ var rollback = &work{
 		name := text(ctx, config, "snapshot")
 		err := lifecycle.Rollback(ctx, client, guest, name, say)
 		if err == nil {
-			say(fmt.Sprintf("%s is as it was at the snapshot %s", guest, name))
+			say(fmt.Sprintf("%s was rolled back to the snapshot %s", guest, name))
 		}
 		return err
 	},

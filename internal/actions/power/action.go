@@ -65,7 +65,7 @@ func (a *powerAction) Schema(_ context.Context, _ action.SchemaRequest, resp *ac
 			},
 			"vmid":             schema.Int64Attribute{Required: true, Validators: []validator.Int64{framework.VMID()}, MarkdownDescription: a.docs["vmid"]},
 			"uid":              schema.StringAttribute{Optional: true, MarkdownDescription: a.docs["uid"]},
-			"shutdown_timeout": duration("How long the " + a.guest + " may take to shut down (`3m` unless given)."),
+			"shutdown_timeout": duration("How long the " + a.guest + " may take to shut down. Defaults to `3m`."),
 			"force_stop":       schema.BoolAttribute{Optional: true, MarkdownDescription: a.docs["force_stop"]},
 			"timeout":          duration(a.docs["timeout"]),
 		},

@@ -15,14 +15,13 @@ func NewContainer() action.Action {
 var container = &kind{
 	guest: "container", command: lifecycle.CommandContainer,
 	docs: map[string]string{
-		"": "Starts, stops, shuts down or reboots a container that the provider owns, and waits until that shows. " +
-			"`pause` and `resume` are refused as *not yet*, since the call that Proxmox VE has for it is experimental and fails. " +
-			"A command that does not fit is refused before any call that changes something, with the reason.",
-		"command": "`start`, `stop`, `shutdown` or `reboot`.",
-		"vmid":    "The container, inside the provider's `vmid_range`.",
-		"uid": "The `uid` of the `proxmox_container`: another guest under its id is refused. " +
-			"Left out, any marker that the container carries will do.",
-		"force_stop": "Whether it is stopped hard where it has not shut down in time.",
-		"timeout":    "How long it may take in all until that shows (`10m` unless given).",
+		"": "Starts, stops, shuts down or reboots one of the provider's containers, and waits for the result.\n\n" +
+			"`pause` and `resume` are rejected as *not yet*, since Proxmox VE's call for them is experimental and fails. A command that does not apply is rejected " +
+			"with the reason before anything is changed.",
+		"command":    "`start`, `stop`, `shutdown` or `reboot`.",
+		"vmid":       "The container, inside the provider's `vmid_range`.",
+		"uid":        "The `uid` of the `proxmox_container`. If set, the action fails when another guest has the VMID. If omitted, any container of this provider is accepted.",
+		"force_stop": "Whether to force a stop if the shutdown times out.",
+		"timeout":    "The timeout of the whole action. Defaults to `10m`.",
 	},
 }

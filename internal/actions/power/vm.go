@@ -18,15 +18,14 @@ func NewVM() action.Action {
 var vm = &kind{
 	guest: "VM", foreign: true, command: lifecycle.Command,
 	docs: map[string]string{
-		"": "Starts, stops, shuts down, reboots, pauses or resumes a VM, and waits until that shows. " +
-			"A VM that HA manages is started and stopped by its manager, which sets the requested state with it. " +
-			"A command that does not fit is refused before any call, as *never* or *not yet*, with the reason.",
-		"command": "One of `" + strings.Join(lifecycle.PowerVerbs(), "`, `") + "`.",
-		"vmid":    "The VM.",
-		"uid":     fences.Docs["uid"],
-		"foreign": "Whether the VM may be one that the provider does not own, listed in the provider's `fence_scope`: " +
-			"it is started, stopped and shut down, and nothing else.",
-		"force_stop": "Whether the plug is pulled where it has not shut down in time.",
+		"": "Starts, stops, shuts down, reboots, pauses or resumes a VM, and waits for the result.\n\n" +
+			"The HA manager starts and stops a VM that it manages, and updates its requested state. A command that does not apply is rejected before any call, as " +
+			"*never* or *not yet*, with the reason.",
+		"command":    "One of `" + strings.Join(lifecycle.PowerVerbs(), "`, `") + "`.",
+		"vmid":       "The VM.",
+		"uid":        fences.Docs["uid"],
+		"foreign":    "Whether to allow an unmanaged VM that is listed in the provider's `fence_scope`. Such a VM can only be started, stopped and shut down.",
+		"force_stop": "Whether to force a stop if the shutdown times out.",
 		"timeout":    fences.Docs["timeout"],
 	},
 }

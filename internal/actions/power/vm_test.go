@@ -172,7 +172,9 @@ func TestPowerFails(t *testing.T) {
 		failed("may still be running", "deadline")
 	})
 	lab := newLab(t, "9.2")
-	lab.Hold(t, pvelab.TaskFault{Type: "qmstart"}) // Lest it be done before the interruption.
+	// The interruption may come before the task begins. If it comes later, the task must not have ended.
+	_, err := lab.Faults().AddTask(pvelab.TaskFault{Type: "qmstart", Hold: true})
+	protocol.Must(t, err)
 	start := protocol.Object{"command": "start", "vmid": 20000}
 	if _, diagnostics := lab.InterruptAction(t, "proxmox_vm_power", start, func(string) bool { return true }); !strings.Contains(diagnostics.Errors().String(), "context canceled") {
 		t.Errorf("it is not interrupted: %s", diagnostics)

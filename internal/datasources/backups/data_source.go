@@ -55,9 +55,9 @@ type backup struct {
 // Schema describes the data source.
 func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "The backups on all storages of the cluster: which guest was backed up when, and which guests no backup job is about. " +
-			"`restore_from` of `proxmox_vm` and `proxmox_container` takes what it finds. Backups that are still being written are left out. " +
-			"A storage that is down is reported with a warning, and with an error if `storage` names it.",
+		MarkdownDescription: "Lists the backups on all storages of the cluster, and the guests that no backup job covers.\n\n" +
+			"`restore_from` of `proxmox_vm` and `proxmox_container` takes the volume ids. Backups that are still being written are omitted. A storage that is down " +
+			"causes a warning, or an error if `storage` names it.",
 		Attributes: map[string]schema.Attribute{
 			"vmid":    schema.Int64Attribute{Optional: true, Validators: []validator.Int64{framework.VMID()}, MarkdownDescription: "Only backups of the guest that has, or had, this id. Set it for a large Proxmox Backup Server, which then lists no others."},
 			"storage": schema.StringAttribute{Optional: true, Validators: []validator.String{framework.StorageName()}, MarkdownDescription: "Only backups on this storage."},
@@ -65,20 +65,20 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 				Computed: true, MarkdownDescription: "The backups, the newest first.",
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 					"volume_id":  computed.String("The volume's id, such as `local:backup/vzdump-qemu-110-2026_01_31-02_00_00.vma.zst`."),
-					"vmid":       computed.Int64("The id that the guest had."),
+					"vmid":       computed.Int64("The VMID of the guest that was backed up."),
 					"kind":       computed.String("`vm` or `container`."),
 					"node":       computed.String("A node that can read it."),
-					"created":    computed.String("When it was made (RFC 3339)."),
-					"size_bytes": computed.Int64("What it takes on the storage."),
+					"created":    computed.String("The creation time (RFC 3339)."),
+					"size_bytes": computed.Int64("The backup's size on the storage."),
 					"notes":      computed.String("The first line of its notes."),
-					"protected":  computed.Bool("Whether it is protected against its removal."),
+					"protected":  computed.Bool("Whether it is protected from deletion."),
 				}},
 			},
 			"latest": computed.StringMap("The `volume_id` of the newest finished backup of each guest, by its id. It changes with every backup, and a new `restore_from` forces replacement: " +
 				"give the restored guest `lifecycle { ignore_changes = [restore_from] }`."),
 			"without_job": schema.ListAttribute{
 				Computed: true, ElementType: types.Int64Type,
-				MarkdownDescription: "The ids of guests that no backup job is about, enabled or not. Null where the token may not know: it takes `Sys.Audit` on `/`.",
+				MarkdownDescription: "The VMIDs of guests that no backup job covers, enabled or not. Null without `Sys.Audit` on `/`.",
 			},
 		},
 	}
@@ -102,7 +102,7 @@ func (m *model) read(ctx context.Context, client *proxmox.Client, diags *diag.Di
 	for _, node := range nodes {
 		err := m.readNode(ctx, client, node.Node, found)
 		if apierrors.IsUnavailable(err) {
-			diags.AddWarning("Node "+node.Node+" does not answer", "Backups that it alone can read are left out, so that latest may name an older backup, or none.")
+			diags.AddWarning("Node "+node.Node+" does not answer", "Backups that only this node can read are omitted, so latest may name an older backup, or none.")
 			continue
 		}
 		if err != nil {

@@ -61,7 +61,7 @@ func (m *model) query(diags *diag.Diagnostics) proxmox.FirewallLogQuery {
 		}
 		parsed, err := time.Parse(time.RFC3339, *text)
 		if err != nil {
-			diags.AddError("Invalid time", fmt.Sprintf("%q is no time in RFC 3339, such as 2026-01-02T15:04:05Z.", *text))
+			diags.AddError("Invalid time", fmt.Sprintf("%q is not an RFC 3339 time, such as 2026-01-02T15:04:05Z.", *text))
 		}
 		*into = parsed
 	}

@@ -42,22 +42,21 @@ const defaultTimeout = 30 * time.Second
 // Schema describes the data source.
 func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Asks a VM for a sign of life through its guest agent, and for the state of one of its services (systemd). " +
-			"Only VMs that carry a marker of this provider inside its range are asked, and those in the provider's `fence_scope`. " +
-			"The agent takes VM.GuestAgent.Audit on the VM, a service VM.GuestAgent.Unrestricted, for it runs `systemctl is-active` in the guest; " +
-			"VM.Monitor for both on Proxmox VE 8.",
+		MarkdownDescription: "Checks whether a VM's guest agent responds, and reads the state of a systemd service.\n\n" +
+			"It queries only the provider's own VMs in `vmid_range`, and those in the provider's `fence_scope`. The agent check requires VM.GuestAgent.Audit on " +
+			"the VM. The service check runs `systemctl is-active` in the guest, and requires VM.GuestAgent.Unrestricted. Proxmox VE 8 requires VM.Monitor for both.",
 		Attributes: map[string]schema.Attribute{
 			"vmid": schema.Int64Attribute{Required: true, Validators: []validator.Int64{framework.VMID()}, MarkdownDescription: "The VM."},
 			"service": schema.StringAttribute{
-				Optional: true, MarkdownDescription: "A unit of systemd, such as `postgresql` or `nginx.service`. No shell reads it.",
+				Optional: true, MarkdownDescription: "A systemd unit, such as `postgresql` or `nginx.service`. It is not passed through a shell.",
 			},
 			"timeout": schema.StringAttribute{
-				Optional: true, Validators: []validator.String{framework.Duration()}, MarkdownDescription: "How long the VM may take to answer (`30s` unless given).",
+				Optional: true, Validators: []validator.String{framework.Duration()}, MarkdownDescription: "The timeout for the VM's response. Defaults to `30s`.",
 			},
 			"node":           computed.String("The node that the VM is on."),
-			"agent_answers":  computed.Bool("Whether the agent answers. It does not in a VM that is off or has none."),
-			"service_state":  computed.String("`active`, `inactive`, `failed`, `activating` …; null where no service is asked for or the agent does not answer."),
-			"service_active": computed.Bool("Whether the service's state is `active`; null as `service_state`."),
+			"agent_answers":  computed.Bool("Whether the guest agent responds. It is `false` for a VM that is off or has no agent."),
+			"service_state":  computed.String("`active`, `inactive`, `failed`, `activating` … Null if no service is set or the agent does not respond."),
+			"service_active": computed.Bool("Whether the service is `active`. Null when `service_state` is."),
 		},
 	}
 }

@@ -17,8 +17,8 @@ import (
 // Schema describes the data source.
 func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "The VMs and containers that the token may read (VM.Audit), whoever owns them, or the templates. " +
-			"Names, power and which are templates are what the nodes last told the cluster, up to ten seconds old.",
+		MarkdownDescription: "Lists the VMs and containers, or the templates, that the token may read (VM.Audit), managed or not.\n\n" +
+			"Names, power states and template flags come from the cluster's cache, which is up to ten seconds old.",
 		Attributes: map[string]schema.Attribute{
 			"kind": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{stringvalidator.OneOf("vm", kindContainer)}, MarkdownDescription: "Only `vm` or only `container`.",
@@ -27,7 +27,7 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 				Optional: true, Validators: []validator.String{framework.NodeName()}, MarkdownDescription: "Only guests on this node.",
 			},
 			"pool": schema.StringAttribute{
-				Optional: true, Validators: []validator.String{framework.PoolName()}, MarkdownDescription: "Only members of this pool itself.",
+				Optional: true, Validators: []validator.String{framework.PoolName()}, MarkdownDescription: "Only direct members of this pool.",
 			},
 			"tags": schema.ListAttribute{
 				Optional: true, ElementType: types.StringType, Validators: []validator.List{listvalidator.ValueStringsAre(framework.Tag())},
@@ -40,10 +40,10 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 				Optional: true, MarkdownDescription: "Only guests that carry a marker of this provider, or only those that carry none. It reads every guest's configuration.",
 			},
 			"details": schema.BoolAttribute{
-				Optional: true, MarkdownDescription: "Whether each guest's configuration is read, one call a guest: `marked`, `uid`, `holds_volumes_of`, `onboot` and `nics` are null otherwise.",
+				Optional: true, MarkdownDescription: "Whether to read each guest's configuration, with one call per guest. Otherwise `marked`, `uid`, `holds_volumes_of`, `onboot` and `nics` are null.",
 			},
 			"guests": schema.ListNestedAttribute{
-				Computed: true, MarkdownDescription: "The guests, by rising id.",
+				Computed: true, MarkdownDescription: "The guests, sorted by VMID.",
 				NestedObject: schema.NestedAttributeObject{Attributes: guestAttributes()},
 			},
 		},
@@ -55,17 +55,16 @@ func guestAttributes() map[string]schema.Attribute {
 		"vmid": computed.Int64("The guest's id."),
 		"kind": computed.String("`vm` or `container`."),
 		"node": computed.String("The node that it is on."),
-		"name": computed.String("Its name; empty for a moment after it was made."),
+		"name": computed.String("The guest's name. Empty for a moment after its creation."),
 		"status": computed.String("`running`, `stopped`, or `unknown` where its node has not reported yet. " +
 			"While a backup, migration or rollback has locked the guest, it is the state that the guest has afterwards, or `unknown`."),
-		"pool":     computed.String("Its pool, empty for none."),
-		"tags":     computed.StringList("Its tags."),
-		"ha_state": computed.String("The HA manager's state of it, such as `started` or `ignored`; empty for a guest that HA does not know."),
-		"ha_requested": computed.String("The state that HA is asked for: `started`, `stopped`, `disabled` or `ignored`; empty for a guest that HA does not know, " +
-			"null without Sys.Audit on `/`, which is needed to tell."),
-		"marked":           computed.Bool("Whether it carries a marker of this provider as a guest of its own."),
+		"pool":             computed.String("Its pool, empty for none."),
+		"tags":             computed.StringList("Its tags."),
+		"ha_state":         computed.String("The guest's HA state, such as `started` or `ignored`. Empty if it is not an HA resource."),
+		"ha_requested":     computed.String("The requested HA state: `started`, `stopped`, `disabled` or `ignored`. Empty if the guest is not an HA resource. Null without Sys.Audit on `/`."),
+		"marked":           computed.Bool("Whether it has this provider's ownership marker."),
 		"uid":              computed.String("The marker's uid."),
-		"holds_volumes_of": computed.Int64("The id of the container whose volumes this one holds while it is being reinstalled: such a container does not count as marked, and goes by itself."),
+		"holds_volumes_of": computed.Int64("The VMID of the container whose volumes this temporary container holds during a reinstall. It does not count as marked, and is removed automatically."),
 		"onboot":           computed.Bool("Whether it starts with its node."),
 		"nics": schema.MapNestedAttribute{
 			Computed: true, MarkdownDescription: "Its network devices by slot.",

@@ -43,19 +43,20 @@ type guest struct {
 // Schema describes the data source.
 func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "What the HA manager of the cluster sees to: which guests, where they are, and how they are.",
+		MarkdownDescription: "Reads the status of the cluster's HA manager and of the guests that it manages.",
 		Attributes: map[string]schema.Attribute{
-			"quorate": computed.Bool("Whether the node that answers is in touch with most nodes. Otherwise all that it tells may be old."),
-			"master":  computed.String("The node whose manager decides; null where HA was never used."),
-			"nodes":   computed.StringMap("What HA does on each node: `active`, `idle`, `maintenance mode`, `wait_for_agent_lock`, or `old timestamp - dead?` for one that says nothing any more."),
+			"quorate": computed.Bool("Whether the node that responds has quorum. Without it, all other values may be outdated."),
+			"master":  computed.String("The node that runs the active HA manager. Null if HA was never used."),
+			"nodes": computed.StringMap("The status of each node's local resource manager: `active`, `idle`, `maintenance mode`, `wait_for_agent_lock`, or `old timestamp - dead?` if it has " +
+				"stopped reporting."),
 			"guests": schema.MapNestedAttribute{
 				Computed: true, MarkdownDescription: "The guests that it manages, by id.",
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 					"vmid":            computed.Int64("The guest's id."),
 					"type":            computed.String("`vm`, or `ct` for a container."),
 					"node":            computed.String("The node that it is on."),
-					"requested_state": computed.String("What the manager is asked for: `started`, `stopped`, `disabled`, `ignored`."),
-					"state":           computed.String("What it does: `started`, `stopped`, `migrate`, `fence`, `recovery`, `error` …, or `queued` before it has looked."),
+					"requested_state": computed.String("The requested state: `started`, `stopped`, `disabled` or `ignored`."),
+					"state":           computed.String("The current state: `started`, `stopped`, `migrate`, `fence`, `recovery`, `error` …, or `queued` before the manager has processed it."),
 				}},
 			},
 		},
@@ -73,7 +74,7 @@ func (d *dataSource) Read(ctx context.Context, _ datasource.ReadRequest, resp *d
 
 	entries, err := client.View.List(ctx, "/cluster/ha/status/current", nil, nil)
 	if err != nil {
-		framework.AddError(&resp.Diagnostics, "read what the HA manager does", err)
+		framework.AddError(&resp.Diagnostics, "read the HA status", err)
 		return
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, newModel(entries))...)

@@ -61,5 +61,5 @@ func TestHARefused(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", nil)
 	lab.Restrict(t, map[string]string{"/vms": "VM.Audit"})
-	lab.WantRefused(t, "proxmox_ha", protocol.Object{}, "read what the HA manager does", "Sys.Audit")
+	lab.WantRefused(t, "proxmox_ha", protocol.Object{}, "read the HA status", "Sys.Audit")
 }

@@ -27,7 +27,7 @@ func newReader(ctx context.Context, client *proxmox.Client, diags *diag.Diagnost
 	if apierrors.IsPermission(err) {
 		return r
 	}
-	framework.AddError(diags, "find out which node answers", err)
+	framework.AddError(diags, "identify the node that serves the API", err)
 	for _, member := range status.Nodes {
 		if member.Local {
 			r.answering = member.Name

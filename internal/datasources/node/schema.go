@@ -20,7 +20,7 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 		MarkdownDescription: "The node's name.",
 	}
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Reads one node of the cluster: whether it is up, its version, and the bridges and storages that guests can use on it.",
+		MarkdownDescription: "Reads a node's status and version, and the bridges and storages that guests can use on it.",
 		Attributes:          attributes,
 	}
 }
@@ -30,7 +30,7 @@ func (d *listDataSource) Schema(_ context.Context, _ datasource.SchemaRequest, r
 	attributes := nodeAttributes()
 	attributes["name"] = computed.String("The node's name.")
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Reads all nodes of the cluster. A node that does not answer is listed all the same, with what is known of it.",
+		MarkdownDescription: "Lists all nodes of the cluster.\n\nA node that does not respond is listed with the values that are known.",
 		Attributes: map[string]schema.Attribute{
 			"nodes": schema.MapNestedAttribute{
 				Computed:            true,
@@ -46,9 +46,8 @@ func (d *listDataSource) Schema(_ context.Context, _ datasource.SchemaRequest, r
 // known.
 func nodeAttributes() map[string]schema.Attribute {
 	attributes := map[string]schema.Attribute{
-		"status": computed.String("`online`, `offline` or `unknown`, as the cluster sees it."),
-		"answers_api": computed.Bool("Whether this is the node that answers the provider's requests. " +
-			"Null without `Sys.Audit` on `/`, which is needed to tell."),
+		"status":          computed.String("`online`, `offline` or `unknown`, as the cluster sees it."),
+		"answers_api":     computed.Bool("Whether this node serves the provider's API requests. Null without `Sys.Audit` on `/`."),
 		"version":         computed.String("The version of Proxmox VE on the node, such as `9.2.11`. Null when the node does not answer."),
 		"tls_fingerprint": computed.String("The SHA-256 fingerprint of the node's certificate, as the provider's `tls_fingerprint` takes it. Null when it is not known."),
 		"bridges": schema.MapNestedAttribute{
@@ -82,14 +81,14 @@ func bridgeAttributes() map[string]schema.Attribute {
 		"type":       computed.String("`bridge`, `OVSBridge` or `vnet`."),
 		"active":     computed.Bool("Whether it is up."),
 		"cidr":       computed.String("The node's own IPv4 address on it. Null when it has none."),
-		"vlan_aware": computed.Bool("Whether it keeps guests' VLANs apart itself."),
+		"vlan_aware": computed.Bool("Whether the bridge is VLAN-aware."),
 	}
 }
 
 func storageAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"type":            computed.String("The kind of storage, such as `dir`, `lvmthin` or `nfs`."),
-		"content_types":   computed.StringSet("What it may hold: `images` (disks of VMs), `rootdir` (container volumes), `iso`, `vztmpl`, `backup`, `snippets`, `import`."),
+		"content_types":   computed.StringSet("The allowed content types: `images` (VM disks), `rootdir` (container volumes), `iso`, `vztmpl`, `backup`, `snippets`, `import`."),
 		"enabled":         computed.Bool("Whether it is enabled."),
 		"active":          computed.Bool("Whether the node can use it now."),
 		"shared":          computed.Bool("Whether all nodes see the same content."),

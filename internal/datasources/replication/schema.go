@@ -14,14 +14,14 @@ import (
 // Schema describes the data source.
 func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Storage replication jobs, which copy guests' volumes to other nodes of the cluster, and whether their replicas can be relied on. " +
-			"The lag is that of the last sync, not of the data. Jobs of guests that the token may not read (VM.Audit) are left out.",
+		MarkdownDescription: "Lists storage replication jobs, and whether their replicas are up to date.\n\n" +
+			"The lag is the age of the last sync, not of the data. Jobs of guests that the token may not read (VM.Audit) are omitted.",
 		Attributes: map[string]schema.Attribute{
 			"vmid": schema.Int64Attribute{Optional: true, Validators: []validator.Int64{framework.VMID()}, MarkdownDescription: "Only jobs of the guest with this id."},
 			"job":  schema.StringAttribute{Optional: true, MarkdownDescription: "Only this job, such as `101-0`."},
 			"max_lag": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{framework.Duration()},
-				MarkdownDescription: "How old a replica may be to be ready, such as `5m`. Any age will do unless set.",
+				MarkdownDescription: "The maximum age of a replica that counts as ready, such as `5m`. Defaults to no limit.",
 			},
 			"ready": computed.Bool("Whether there are jobs and all of them are ready."),
 			"jobs": schema.ListNestedAttribute{
@@ -40,13 +40,13 @@ func jobAttributes() map[string]schema.Attribute {
 		"target":           computed.String("The node that the volumes are copied to."),
 		"schedule":         computed.String("When it runs, as a calendar event."),
 		"comment":          computed.String("The job's comment."),
-		"enabled":          computed.Bool("Whether it runs at all."),
+		"enabled":          computed.Bool("Whether the job is enabled."),
 		"last_sync":        computed.String("When the last run that succeeded began (RFC 3339, UTC)."),
 		"last_try":         computed.String("When the last run began."),
 		"next_sync":        computed.String("When the next run is due."),
 		"duration_seconds": computed.Float64("How long the last run took, in seconds."),
 		"fail_count":       computed.Int64("How often it has failed since its last success."),
-		"error":            computed.String("What the last run failed with."),
+		"error":            computed.String("The error of the last run."),
 		"lag_seconds": computed.Int64("How long ago the last run that succeeded began, in seconds, by the node's clock. " +
 			"By this machine's clock where the token may not read the node's (Sys.Audit on the node)."),
 		"ready":    computed.Bool("Whether it is enabled, has not failed since its last success, and lags no more than `max_lag`."),

@@ -18,7 +18,7 @@ var contents = []string{"images", "rootdir", "iso", "vztmpl", "backup", "snippet
 // Schema describes the data source.
 func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Reads a storage as one node sees it: what it may hold, how much room there is, and what is on it.",
+		MarkdownDescription: "Reads a storage on one node: its content types, capacity and volumes.",
 		Attributes: map[string]schema.Attribute{
 			"name": schema.StringAttribute{
 				Required: true, Validators: []validator.String{framework.StorageName()},
@@ -26,15 +26,14 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 			},
 			"node": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: []validator.String{framework.NodeName()},
-				MarkdownDescription: "The node that looks at it; the provider's `defaults.node` unless given.",
+				MarkdownDescription: "The node to read the storage on. Defaults to the provider's `defaults.node`.",
 			},
 			"content": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{stringvalidator.OneOf(contents...)},
-				MarkdownDescription: "Which volumes to list: `images` (disks of VMs), `rootdir` (container volumes), `iso`, `vztmpl`, `backup`, " +
-					"`snippets` or `import`. All unless given.",
+				MarkdownDescription: "The content type of the volumes to list: `images` (VM disks), `rootdir` (container volumes), `iso`, `vztmpl`, `backup`, `snippets` or `import`. Defaults to all.",
 			},
 			"type":            computed.String("The kind of storage, such as `dir`, `lvmthin` or `nfs`."),
-			"content_types":   computed.StringSet("What it may hold, in the words of `content`."),
+			"content_types":   computed.StringSet("The allowed content types, as in `content`."),
 			"enabled":         computed.Bool("Whether it is enabled."),
 			"active":          computed.Bool("Whether the node can use it now."),
 			"shared":          computed.Bool("Whether all nodes see the same content."),
@@ -54,11 +53,11 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 func volumeAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"id":         computed.String("The volume's id, such as `local:iso/debian-13.iso`."),
-		"content":    computed.String("What it is, in the words of `content`."),
+		"content":    computed.String("The volume's content type, as in `content`."),
 		"format":     computed.String("Its format, such as `raw`, `qcow2`, `iso` or `tzst`."),
-		"size_bytes": computed.Int64("Its size; of a disk, what the guest sees."),
+		"size_bytes": computed.Int64("The volume's size; for a disk, its virtual size."),
 		"vmid":       computed.Int64("The guest that it belongs to. Null when it belongs to none."),
-		"created":    computed.String("When it was made, in RFC 3339, UTC. Null where the storage does not tell."),
+		"created":    computed.String("The creation time in UTC (RFC 3339). Null if the storage does not report it."),
 		"notes":      computed.String("The notes on a backup. Null when there are none."),
 		"protected":  computed.Bool("Whether a backup is protected from being deleted."),
 	}

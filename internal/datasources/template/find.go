@@ -95,10 +95,10 @@ func find(ctx context.Context, client *proxmox.Client, w wanted) (*proxmox.Guest
 	case len(templates) == 1, len(templates) > 1 && w.mostRecent:
 		return slices.MaxFunc(templates, byAge), nil
 	case len(templates) > 1:
-		return nil, &notFoundError{fmt.Sprintf("There are %d templates like that: %s. Give the vmid, or the node if that tells them apart, or take the newest one with most_recent = true.",
+		return nil, &notFoundError{fmt.Sprintf("%d templates match: %s. Set vmid, or node if they are on different nodes, or use the newest with most_recent = true.",
 			len(templates), listed(templates))}
 	case len(candidates) > 0:
-		return nil, &notFoundError{listed(candidates) + " is no template. A VM is turned into one with `qm template`; that cannot be undone."}
+		return nil, &notFoundError{listed(candidates) + " is not a template. `qm template` converts a VM to one; that cannot be undone."}
 	default:
 		return nil, w.absent(ctx, client)
 	}

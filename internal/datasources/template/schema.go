@@ -18,8 +18,7 @@ import (
 // Schema describes the data source.
 func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Finds a VM template by its id, its name or its tags. It fails when there is none, when there are several and not `most_recent` is asked for, " +
-			"and when what it finds is no template.",
+		MarkdownDescription: "Finds a VM template by VMID, name or tags.\n\nIt fails if none matches, if several match and `most_recent` is not set, or if the match is not a template.",
 		Attributes: map[string]schema.Attribute{
 			"vmid": schema.Int64Attribute{
 				Optional: true, Computed: true,
@@ -28,23 +27,22 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 					int64validator.AtLeastOneOf(path.MatchRoot("vmid"), path.MatchRoot("name"), path.MatchRoot("with_tags")),
 					int64validator.ConflictsWith(path.MatchRoot("name"), path.MatchRoot("with_tags"), path.MatchRoot("most_recent")),
 				},
-				MarkdownDescription: "The template's id. Give this, `name`, `with_tags`, or the latter two.",
+				MarkdownDescription: "The template's VMID. Set this, or `name`, `with_tags` or both.",
 			},
 			"name": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: []validator.String{framework.DNSName()},
-				MarkdownDescription: "The template's name. Give this, `with_tags`, both, or `vmid`.",
+				MarkdownDescription: "The template's name. Set this, `with_tags` or both, or `vmid`.",
 			},
 			"node": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: []validator.String{framework.NodeName()},
-				MarkdownDescription: "The node that the template is on. Given, only that node's templates are looked at: " +
-					"a name may occur once on each node.",
+				MarkdownDescription: "The node that the template is on. If set, only that node's templates are searched: a name may occur once on each node.",
 			},
 			"with_tags": schema.SetAttribute{
 				Optional: true, ElementType: types.StringType, Validators: []validator.Set{setvalidator.SizeAtLeast(1)},
-				MarkdownDescription: "Only templates that have all these tags are looked at.",
+				MarkdownDescription: "Only templates that have all these tags are searched.",
 			},
 			"most_recent": schema.BoolAttribute{
-				Optional: true, MarkdownDescription: "Whether to take the newest template if several fit, in place of an error.",
+				Optional: true, MarkdownDescription: "Whether to use the newest template if several match, instead of failing.",
 			},
 			"tags": computed.StringSet("The template's tags."),
 			"boot_disk": computed.String("The slot of the disk that it boots from, such as `scsi0`: the one to grow in a clone. " +

@@ -51,28 +51,27 @@ const (
 
 // Docs describe the attributes, by name.
 var Docs = map[string]string{
-	"action": "What to do: `vm.stop` stops a VM at once; `vm.link-down` takes network devices of a VM down while it keeps running; " +
-		"`node.stop-guests` stops all VMs and containers of a node; `node.shutdown` does that and shuts the node down.",
-	"node": "The node that the VM has to be on, or the node to fence. A node is never fenced through itself: name another one as `endpoint`.",
-	"vmid": "The VM, for the actions on VMs.",
-	"uid": "The `uid` of the `proxmox_vm`, where the VM is one of the provider's own: a VM of another uid is refused. " +
-		"Left out, any marker that the VM carries will do.",
-	"nics": "The network devices to take down, such as `net0`.",
-	"foreign": "Whether guests that the provider does not own may be reached: a VM whose id, or a node whose name, is listed in the provider's `fence_scope`. " +
-		"Fencing a node always takes it.",
-	"timeout": "How long it may take in all until it is proven, or brought back (`" + DefaultTimeout + "` unless given).",
-	"guest_timeout": "How long each guest of a node may take to shut down before the plug is pulled, and HA the same (`" + DefaultGuestTimeout +
-		"` unless given).",
-	"require_durable": "Refuse a fence that would not outlast a restart: a guest with `onboot`, or one of which it cannot be read what HA wants. HA is asked to stop what it manages.",
-	"precondition":    "What has to hold before anything is stopped. What cannot be told does not hold.",
-	"replication":     "A replica that has to be recent.",
-	"job":             "The replication job, such as `101-0`. One that has failed since its last success is not ready, whatever its lag.",
-	"max_lag":         "How old the replica may be, such as `5m`.",
-	"quorum":          "No longer an option: nothing is fenced, and no fence proven, through a node without quorum.",
+	"action": "The kind of fence: `vm.stop` stops a VM at once; `vm.link-down` disconnects network devices of a VM while it keeps running; `node.stop-guests` stops " +
+		"all VMs and containers of a node; `node.shutdown` does that and shuts the node down.",
+	"node":    "The node that the VM must be on, or the node to fence. A node cannot be fenced through its own API: use another node as `endpoint`.",
+	"vmid":    "The VMID, for the `vm.*` actions.",
+	"uid":     "The `uid` of the `proxmox_vm`, for one of the provider's own VMs. If set, the fence fails for a VM with another uid. If omitted, any VM of this provider is accepted.",
+	"nics":    "The network devices to take down, such as `net0`.",
+	"foreign": "Whether to allow unmanaged guests: a VM whose VMID, or a node whose name, is listed in the provider's `fence_scope`. Fencing a node always requires it.",
+	"timeout": "The timeout for performing and verifying the fence, or for undoing it. Defaults to `" + DefaultTimeout + "`.",
+	"guest_timeout": "How long each guest of a node may take to shut down before it is stopped by force. HA gets the same time. Defaults to `" + DefaultGuestTimeout +
+		"`.",
+	"require_durable": "Whether to reject a fence that would not survive a restart: a guest has `onboot`, or its requested HA state cannot be read. HA is asked to stop the " +
+		"guests that it manages.",
+	"precondition": "Conditions that must be met before anything is stopped. One that cannot be verified counts as unmet.",
+	"replication":  "A replica that must be recent.",
+	"job":          "The replication job, such as `101-0`. One that has failed since its last success is not ready, whatever its lag.",
+	"max_lag":      "How old the replica may be, such as `5m`.",
+	"quorum":       "Has no effect: a fence always requires a node with quorum.",
 }
 
 // QuorumDeprecation says what to do with the attribute.
-const QuorumDeprecation = "A fence always takes a node with quorum. Remove quorum from the precondition: whatever it says makes no difference."
+const QuorumDeprecation = "A fence always requires a node with quorum. Remove quorum from the precondition: its value has no effect."
 
 // ActionNames validates the name of an action.
 func ActionNames() validator.String {
@@ -110,8 +109,8 @@ func (r Request) CheckScope(scope proxmox.FenceScope, diags *diag.Diagnostics) {
 	}
 	switch {
 	case action.OfNode() && !r.Foreign.ValueBool():
-		diags.AddAttributeError(path.Root("foreign"), "A node is fenced with foreign = true alone",
-			"Fencing a node stops guests of others. Nothing was stopped.")
+		diags.AddAttributeError(path.Root("foreign"), "Fencing a node requires foreign = true",
+			"Fencing a node stops unmanaged guests too. Nothing was stopped.")
 	case action.OfNode() && !slices.Contains(scope.Nodes, r.Node.ValueString()):
 		diags.AddAttributeError(path.Root("node"), "The node is not in the fence scope", fmt.Sprintf(
 			"List it in the provider block: fence_scope = { nodes = [%q] }. Nothing was stopped.", r.Node.ValueString()))

@@ -20,6 +20,5 @@ func WarnWanted(before fencing.Before, diags *diag.Diagnostics) {
 	for i, g := range wanted {
 		names[i] = g.String()
 	}
-	diags.AddWarning("HA wanted these guests started", fmt.Sprintf("%s.\n\nIts manager was asked to stop them, and the state requested of it is stopped since. "+
-		"Starting them, as unfencing does, sets it to started again.", strings.Join(names, ", ")))
+	diags.AddWarning("The fence changed the requested HA state of these guests", fmt.Sprintf("%s.\n\nThe HA manager was asked to stop them, so their requested state is now stopped. Starting them, as undoing the fence does, sets it to started again.", strings.Join(names, ", ")))
 }

@@ -46,7 +46,7 @@ func (c *Census) Search(ctx context.Context) (found []Found, gaps []error, err e
 			continue
 		}
 		if err := c.on(ctx, node); err != nil {
-			gaps = append(gaps, fmt.Errorf("images that node %s alone sees are not listed: %w", node.Node, err))
+			gaps = append(gaps, fmt.Errorf("images that only node %s can read are not listed: %w", node.Node, err))
 		}
 	}
 	if err := ctx.Err(); err != nil {

@@ -61,7 +61,7 @@ func CheckStorage(ctx context.Context, client *proxmox.Client, node, storage str
 		return
 	}
 	use := framework.Use{
-		Capability: "seed_iso", Action: "keep seeds on " + storage, Scope: privileges.Scope{"iso": {storage}},
+		Capability: "seed_iso", Action: "store seeds on " + storage, Scope: privileges.Scope{"iso": {storage}},
 		Spare: func(need privileges.Need) bool { return !strings.HasPrefix(need.Path, "/storage/") },
 	}
 	use.Check(ctx, client, diags)
@@ -87,8 +87,8 @@ func AddInUse(diags *diag.Diagnostics, volid string, users []proxmox.VolumeUser)
 	for _, user := range users {
 		names = append(names, user.String())
 	}
-	diags.AddError("The seed "+volid+" is in use", "These VMs hold it: "+strings.Join(names, "; ")+
-		". Take it out of their CD-ROM drives, or stop them where that waits for a restart, and apply again.")
+	diags.AddError("The seed "+volid+" is in use", "These VMs have it in a drive: "+strings.Join(names, "; ")+
+		". Eject it from their CD-ROM drives, or stop them if that change is pending, and apply again.")
 }
 
 // Look finds an image as its storage lists it. One that is not there, nor its

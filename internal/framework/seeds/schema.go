@@ -36,14 +36,13 @@ func (f Form) Attributes() map[string]schema.Attribute {
 	attributes := map[string]schema.Attribute{
 		"storage": schema.StringAttribute{
 			Required: true, Validators: []validator.String{framework.StorageName()},
-			MarkdownDescription: "The storage for the image; it must allow the content `iso`. Deleting an image needs Datastore.Allocate, " +
-				"which allows to delete everything on the storage: use one that holds nothing but seeds.",
+			MarkdownDescription: "The storage for the image, which must allow the content `iso`. Deleting an image requires Datastore.Allocate, which allows deleting everything on the " +
+				"storage, so use a storage for seeds only.",
 		},
 		"instance_id": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: []validator.String{stringvalidator.LengthBetween(1, 64)},
-			MarkdownDescription: "The id by which cloud-init tells whether it has run on a guest before: with another one it runs the user data again at the next boot, " +
-				"as on a new machine, SSH host keys and all. Left out, it is derived from user data and vendor data, so that a change of these runs them and a change of " +
-				"anything else does not. Give one to decide that yourself.",
+			MarkdownDescription: "The cloud-init instance id. When it changes, cloud-init runs the user data again at the next boot as on a new machine, and generates new SSH host " +
+				"keys. Defaults to a value derived from the user data and vendor data, so that only a change of these runs them again.",
 		},
 		"host_name": schema.StringAttribute{
 			Optional: true, Validators: []validator.String{framework.DNSName()},
@@ -51,7 +50,7 @@ func (f Form) Attributes() map[string]schema.Attribute {
 		},
 		"interfaces": f.interfaces(),
 		"dns": schema.SingleNestedAttribute{
-			Optional: true, MarkdownDescription: "The resolver, for all `interfaces`.",
+			Optional: true, MarkdownDescription: "The DNS settings of all `interfaces`.",
 			Attributes: map[string]schema.Attribute{
 				"servers": schema.ListAttribute{
 					Optional: true, ElementType: types.StringType, Validators: []validator.List{listvalidator.ValueStringsAre(framework.IP())},
@@ -63,18 +62,19 @@ func (f Form) Attributes() map[string]schema.Attribute {
 			},
 		},
 		"volume_id": computed.String("The image's volume id, for a VM's CD-ROM drive."),
-		"sha256":    computed.String("The SHA-256 digest in hex by which the image is named. It is the image's own, but where there is a `password_wo`: for that its version counts, so that nobody can try guesses by it."),
-		"size":      computed.Int64("The image's size in bytes, as the storage lists it."),
+		"sha256": computed.String("The hex SHA-256 digest in the image's name. It is the digest of the image, except that it covers `password_wo_version` instead of `password_wo`, so " +
+			"that it cannot be used to guess the password."),
+		"size": computed.Int64("The image's size in bytes, as the storage lists it."),
 	}
 	addText(attributes, "user_data", userData, "The user data. The plan warns of what cloud-init would ignore or drop. The data are passed unchanged, "+
 		"also those of other systems (Talos, Ignition, cloudbase-init).", "user_data_base64")
 	attributes["user_data_base64"] = schema.StringAttribute{
 		Optional: true, Validators: []validator.String{encoded{userData}},
-		MarkdownDescription: "As `user_data`, in base64, for what is no text, such as what is compressed: `filebase64(…)` or `base64gzip(…)`.",
+		MarkdownDescription: "Like `user_data`, in base64, for binary or compressed data: `filebase64(…)` or `base64gzip(…)`.",
 	}
 	addLogin(attributes)
-	addText(attributes, "vendor_data", vendorData, "Vendor data: like user data, and overruled by it.")
-	addText(attributes, "meta_data", metaData, "The meta data, YAML with an `instance-id`. Left out, it is made of `instance_id`, `host_name` and `ssh_keys`.", "instance_id", "host_name", "ssh_keys")
+	addText(attributes, "vendor_data", vendorData, "The vendor data, in the format of user data. User data override it.")
+	addText(attributes, "meta_data", metaData, "The meta data: YAML with an `instance-id`. Defaults to meta data generated from `instance_id`, `host_name` and `ssh_keys`.", "instance_id", "host_name", "ssh_keys")
 	addNetworkConfig(attributes)
 	return attributes
 }
@@ -84,17 +84,17 @@ func addLogin(attributes map[string]schema.Attribute) {
 	const secret, given = "password_wo", "given"
 	attributes["user"] = schema.StringAttribute{
 		Optional: true, Validators: []validator.String{stringvalidator.LengthAtLeast(1), login{seed.Login{User: given}}},
-		MarkdownDescription: "The user that is set up instead of the image's default one. Like `ssh_keys` and `password_wo` it stands beside `user_data`, which stay as they are " +
-			"and have to be cloud-init's, if there are any.",
+		MarkdownDescription: "The user to create instead of the image's default user. Like `ssh_keys` and `password_wo`, it is passed separately from `user_data`, which stay " +
+			"unchanged and must be for cloud-init if set.",
 	}
 	attributes["ssh_keys"] = schema.ListAttribute{
 		Optional: true, ElementType: types.StringType, Validators: []validator.List{listvalidator.ValueStringsAre(framework.SSHKeys()), login{seed.Login{Keys: []string{given}}}},
-		MarkdownDescription: "The user's public SSH keys, beside those of `user_data`. A text may hold several, one a line, with blank lines and comments between them.",
+		MarkdownDescription: "The user's public SSH keys, in addition to those in `user_data`. A string may contain several, one per line, with blank lines and comments between them.",
 	}
 	attributes[secret] = schema.StringAttribute{
 		Optional: true, WriteOnly: true, Validators: []validator.String{stringvalidator.LengthAtLeast(1), along(version(secret)), login{seed.Login{Password: given}}},
-		MarkdownDescription: "The user's password, write-only: no state and no plan holds it, and the image holds its hash. One that begins with `$6$` is a hash already. " +
-			"The guest takes over another one when `" + version(secret) + "` changes.",
+		MarkdownDescription: "The user's password. It is write-only: it is in no state or plan, and the image contains its hash. A value that begins with `$6$` is used as a hash. " +
+			"The guest gets a new password when `" + version(secret) + "` changes.",
 	}
 	addVersion(attributes, secret)
 }
@@ -123,8 +123,8 @@ func addNetworkConfig(attributes map[string]schema.Attribute) {
 	checks := []validator.Dynamic{networkConfig, dynamicvalidator.ConflictsWith(sibling("interfaces"), sibling("dns"))}
 	attributes[name] = schema.DynamicAttribute{
 		Optional: true, Validators: append(slices.Clone(checks), dynamicvalidator.ConflictsWith(sibling(secret))),
-		MarkdownDescription: "The network configuration of version 2 (as netplan's) or 1: an object such as `{ version = 2, ethernets = { … } }`, or its YAML. " +
-			"`interfaces` is shorter where it is enough. With neither, cloud-init asks DHCP on the first interface.",
+		MarkdownDescription: "The network configuration, version 2 (netplan) or 1: an object such as `{ version = 2, ethernets = { … } }`, or its YAML. `interfaces` is shorter for " +
+			"simple cases. With neither, cloud-init uses DHCP on the first interface.",
 	}
 	attributes[secret] = schema.DynamicAttribute{
 		Optional: true, WriteOnly: true, Validators: append(checks, dynamicvalidator.AlsoRequires(sibling(version(secret)))),
@@ -135,7 +135,8 @@ func addNetworkConfig(attributes map[string]schema.Attribute) {
 
 func secretDoc(name string) string {
 	secret := name + "_wo"
-	return "As `" + name + "`, write-only: the state holds no more of it than hashes, by which a guess can be tested: a short password is not safe there, its own hash (`$6$…`) or a long random one is. It is written anew when `" + version(secret) +
+	return "As `" + name + "`, but write-only. The state contains only hashes of it, against which guesses can be tested: a short password is not safe, but its hash (`$6$…`) or " +
+		"a long random one is. It is written again when `" + version(secret) +
 		"` changes, or with any other change of the seed."
 }
 
@@ -158,10 +159,10 @@ func (f Form) interfaces() schema.Attribute {
 	doc := "The addresses, by network device: `net0` is the guest's `eth0`, found by its MAC address."
 	if !f.OfGuest {
 		keys = stringvalidator.RegexMatches(regexp.MustCompile(`^[a-z][a-z0-9_.-]{0,14}$`), "is an interface's name in the guest, such as eth0")
-		doc = "The addresses, by the interface's name in the guest, such as `eth0`. It is found by its MAC address and called so."
+		doc = "The addresses, by the interface's name in the guest, such as `eth0`. The interface is matched by its MAC address and given this name."
 		attributes["mac_address"] = schema.StringAttribute{
 			Required: true, Validators: []validator.String{framework.MAC()},
-			MarkdownDescription: "The address of the network device.",
+			MarkdownDescription: "The MAC address of the network device.",
 		}
 	}
 	return schema.MapNestedAttribute{
@@ -179,12 +180,12 @@ const (
 )
 
 func address(family string, cidr, ip validator.String, example string, methods ...string) schema.Attribute {
-	doc := "How the address is had: `static`, which an `address` implies, or `dhcp`."
+	doc := "How the address is assigned: `static`, which `address` implies, or `dhcp`."
 	if len(methods) > 2 {
-		doc = "How the address is had: `static`, which an `address` implies, `dhcp`, or `auto` (SLAAC)."
+		doc = "How the address is assigned: `static`, which `address` implies, `dhcp`, or `auto` (SLAAC)."
 	}
 	return schema.SingleNestedAttribute{
-		Optional: true, MarkdownDescription: "The " + family + " address; none unless set.",
+		Optional: true, MarkdownDescription: "The " + family + " configuration. Defaults to none.",
 		Attributes: map[string]schema.Attribute{
 			"address": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{cidr},

@@ -118,9 +118,9 @@ func (l login) check(ctx context.Context, config tfsdk.Config, at path.Path, val
 		return // Its own check says so.
 	}
 	if err := seed.CheckLogin(userData, l.part, !given("user").IsNull()); err != nil {
-		diags.AddAttributeError(at, "The user data leave no room for "+at.String(), fmt.Sprintf("%v.", err))
+		diags.AddAttributeError(at, "The user data conflict with "+at.String(), fmt.Sprintf("%v.", err))
 	} else if conflict := seed.InspectLogin(userData, l.part, !given("user").IsNull()); conflict != nil {
-		diags.AddAttributeWarning(at, "The user data leave no room for "+at.String(), fmt.Sprintf("%v.", conflict))
+		diags.AddAttributeWarning(at, "The user data conflict with "+at.String(), fmt.Sprintf("%v.", conflict))
 	}
 }
 
@@ -173,6 +173,6 @@ func (method) ValidateString(ctx context.Context, req validator.StringRequest, r
 	case static && address.IsNull():
 		resp.Diagnostics.AddAttributeError(req.Path, "No address is configured", "The method is static: give the address with its prefix length.")
 	case !static && !address.IsNull():
-		resp.Diagnostics.AddAttributeError(req.Path, "An address is static", "The method leaves no room for a configured address.")
+		resp.Diagnostics.AddAttributeError(req.Path, "The address conflicts with the method", "An address requires the method static. Remove one of the two.")
 	}
 }

@@ -116,7 +116,7 @@ func TestAccConnection_notReady(t *testing.T) {
 	if err == nil {
 		t.Errorf("another cluster is fine:\n%s", output)
 	}
-	acctest.Says(t, output, "Another cluster answers", `"another"`)
+	acctest.Says(t, output, "The endpoint belongs to another cluster than expected", `"another"`)
 }
 
 // TestAccConnection_drift shows what changes behind Terraform's back.

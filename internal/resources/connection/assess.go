@@ -89,7 +89,7 @@ func (a *assessment) identify(ctx context.Context, known string) bool {
 		return a.unidentified(known)
 	}
 	if err != nil {
-		framework.AddError(a.diags, "find out which cluster answers", err)
+		framework.AddError(a.diags, "identify the cluster behind the endpoint", err)
 		return false
 	}
 	a.identity = status.Identity()
@@ -100,17 +100,17 @@ func (a *assessment) identify(ctx context.Context, known string) bool {
 	}
 	switch {
 	case a.cluster != "" && !status.Is(a.cluster):
-		a.diags.AddAttributeError(path.Root("cluster"), "Another cluster answers",
-			fmt.Sprintf("Declared is %q, but behind the endpoint is %s. Nothing was done. Correct the provider's endpoint, or cluster.", a.cluster, clusterOf(status)))
+		a.diags.AddAttributeError(path.Root("cluster"), "The endpoint belongs to another cluster than expected",
+			fmt.Sprintf("The configuration expects %q, but behind the endpoint is %s. Nothing was done. Correct the provider's endpoint, or cluster.", a.cluster, clusterOf(status)))
 		return false
 	case known != "" && !status.Is(known):
-		a.diags.AddError("Another cluster answers",
-			fmt.Sprintf("This connection was made to %q, but behind the endpoint is %s. Nothing was done. Correct the provider's endpoint; "+
-				"if the cluster was really exchanged, remove the connection from the state (`terraform state rm`).", known, clusterOf(status)))
+		a.diags.AddError("The endpoint belongs to another cluster than expected",
+			fmt.Sprintf("This connection was created for %q, but behind the endpoint is %s. Nothing was done. Correct the provider's endpoint. If the cluster was replaced on "+
+				"purpose, remove the connection from the state (`terraform state rm`).", known, clusterOf(status)))
 		return false
 	case known != "" && known != a.identity:
 		a.diags.AddWarning("The node has joined a cluster",
-			fmt.Sprintf("It was %s, and is now part of %s. It is taken for the same.", known, clusterOf(status)))
+			fmt.Sprintf("It was %s, and is now part of %s. It is treated as the same cluster.", known, clusterOf(status)))
 	}
 	a.met("cluster", a.identity)
 	// No other node is asked.
@@ -121,7 +121,7 @@ func (a *assessment) identify(ctx context.Context, known string) bool {
 // unidentified goes on with a cluster that the token may not identify, unless
 // it has to be a certain one.
 func (a *assessment) unidentified(known string) bool {
-	const needed = "to tell which cluster answers takes Sys.Audit on /, which need not propagate"
+	const needed = "identifying the cluster requires Sys.Audit on /, which need not propagate"
 	if a.cluster != "" {
 		a.add("cluster", a.cluster, unmet, needed)
 		return true
@@ -143,7 +143,7 @@ func (a *assessment) makePool(ctx context.Context, pool string) {
 	case err == nil, apierrors.IsExists(err):
 		a.met("pool", pool)
 	case apierrors.IsPermission(err):
-		a.add("pool", pool, unmet, "it is not there, or not to be seen, and to make it takes Pool.Allocate on /pool/%s", pool)
+		a.add("pool", pool, unmet, "it does not exist or is not visible, and creating it requires Pool.Allocate on /pool/%s", pool)
 	default:
 		framework.AddAttributeError(a.diags, path.Root("pool"), fmt.Sprintf("create the pool %q", pool), err)
 	}
@@ -160,7 +160,7 @@ func (a *assessment) lookForPool(ctx context.Context, pool string) bool {
 		a.met("pool", pool)
 		return true
 	}
-	a.add("pool", pool, unmet, "it is not there, or Pool.Audit on /pool/%s is missing to see it", pool)
+	a.add("pool", pool, unmet, "it does not exist, or seeing it requires Pool.Audit on /pool/%s", pool)
 	return false
 }
 
@@ -203,7 +203,7 @@ func (a *assessment) examineNodes(ctx context.Context) {
 			a.online = append(a.online, node.Node)
 			a.examineNode(ctx, node.Node, &found)
 		} else {
-			a.add("node", node.Node, unknown, "it is %s, so that its storages and bridges were not looked at", node.Status)
+			a.add("node", node.Node, unknown, "it is %s, so its storages and bridges were not checked", node.Status)
 		}
 		a.nodes[node.Node] = found
 	}
@@ -222,7 +222,7 @@ func (a *assessment) examineNode(ctx context.Context, node string, found *nodeMo
 	clock, err := a.client.Nodes.Time(ctx, node)
 	switch {
 	case apierrors.IsPermission(err):
-		a.add("clock", node, unknown, "to read it takes Sys.Audit on /nodes/%s", node)
+		a.add("clock", node, unknown, "reading it requires Sys.Audit on /nodes/%s", node)
 	case err != nil:
 		a.add("clock", node, unknown, "it cannot be read: %v", err)
 	default:
@@ -242,7 +242,7 @@ func (a *assessment) judgeClock(node string, skew time.Duration) {
 	if skew < 0 {
 		direction = "behind"
 	}
-	a.add("clock", node, unmet, "it is %s %s this machine's: certificates and tickets are judged by it", skew.Abs(), direction)
+	a.add("clock", node, unmet, "it is %s %s this machine's, which affects the validity of certificates and tickets", skew.Abs(), direction)
 }
 
 // examineCapabilities holds the token's privileges against what is wanted.

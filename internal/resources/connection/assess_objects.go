@@ -48,7 +48,7 @@ func (a *assessment) judgeStorage(ctx context.Context, v *verdict, node string, 
 		if a.seesStorage(class.Storage) {
 			v.unmet(node, fmt.Sprintf("there is no storage %q", class.Storage))
 		} else {
-			v.unknown(node, fmt.Sprintf("storage %q is not there, or the token may not see it: Datastore.Audit on /storage/%s would tell", class.Storage, class.Storage))
+			v.unknown(node, fmt.Sprintf("storage %q does not exist, or the token may not see it: checking requires Datastore.Audit on /storage/%s", class.Storage, class.Storage))
 		}
 		return
 	}
@@ -94,7 +94,7 @@ func (a *assessment) examineNetworks(ctx context.Context) {
 			case i < 0 && a.holdsAny("/sdn/zones/localnetwork/"+bridge, "SDN.Use", "SDN.Audit"):
 				verdict.unmet(node, fmt.Sprintf("there is no bridge %q", bridge))
 			case i < 0:
-				verdict.unknown(node, fmt.Sprintf("bridge %q is not there, or the token may not see it: SDN.Use on /sdn/zones/localnetwork/%s would tell", bridge, bridge))
+				verdict.unknown(node, fmt.Sprintf("bridge %q does not exist, or the token may not see it: checking requires SDN.Use on /sdn/zones/localnetwork/%s", bridge, bridge))
 			case list[i].Type == "vnet":
 				a.vnets[bridge] = true
 			case !list[i].Active:
@@ -123,7 +123,7 @@ func (a *assessment) examineTemplates(ctx context.Context) {
 
 func (a *assessment) judgeTemplate(ctx context.Context, vmid int, guests []proxmox.Resource) (status, reason string) {
 	if a.bounds.Contains(vmid) {
-		return unmet, fmt.Sprintf("it lies inside the vmid_range %s, whose guests are made and destroyed here", a.bounds)
+		return unmet, fmt.Sprintf("it lies inside the vmid_range %s, where the provider creates and destroys guests", a.bounds)
 	}
 	i := slices.IndexFunc(guests, func(g proxmox.Resource) bool { return g.VMID == vmid })
 	if i < 0 {
@@ -134,7 +134,7 @@ func (a *assessment) judgeTemplate(ctx context.Context, vmid int, guests []proxm
 		case free:
 			return unmet, "there is no such guest"
 		default:
-			return unknown, fmt.Sprintf("the token may not see it: VM.Audit on /vms/%d would tell", vmid)
+			return unknown, fmt.Sprintf("the token may not see it: checking requires VM.Audit on /vms/%d", vmid)
 		}
 	}
 	guest, err := guests[i], error(nil)
@@ -147,7 +147,7 @@ func (a *assessment) judgeTemplate(ctx context.Context, vmid int, guests []proxm
 	case guest.Type != string(proxmox.KindVM):
 		return unmet, fmt.Sprintf("%q is a container", guest.Name)
 	case !bool(guest.Template):
-		return unmet, fmt.Sprintf("%q is a VM and no template: convert it with `qm template %d`", guest.Name, vmid)
+		return unmet, fmt.Sprintf("%q is a VM, not a template: convert it with `qm template %d`", guest.Name, vmid)
 	}
 	return met, ""
 }

@@ -80,7 +80,7 @@ func TestCourse(t *testing.T) {
 	if plan == nil || plan.After["ready"] != protocol.Unknown || plan.After["conditions"] != protocol.Unknown {
 		t.Fatalf("no other look is planned: %s", diagnostics)
 	}
-	plan.Apply(t).Single(t, "The connection is not ready", "- storage a: ", `"local-lvm" is disabled`, "Everything else is as declared")
+	plan.Apply(t).Single(t, "The connection is not ready", "- storage a: ", `"local-lvm" is disabled`, "All other conditions are met")
 	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPut, "/storage/local-lvm", byhand.Params{"disable": 0}, nil))
 	lab.NextRun(t)
 	if diagnostics := connection.Apply(t, config); len(diagnostics) != 0 {
@@ -126,12 +126,12 @@ func TestAnotherCluster(t *testing.T) {
 		t.Fatal(diagnostics)
 	}
 	connection.HandTo(alone.Server)
-	connection.Refresh(t).Single(t, "Another cluster answers", `"lab"`, "standalone:pve1", "terraform state rm")
+	connection.Refresh(t).Single(t, "The endpoint belongs to another cluster than expected", `"lab"`, "standalone:pve1", "terraform state rm")
 	plan, diagnostics := connection.Plan(t, declared(protocol.Object{"capabilities": []any{"vm.start"}}))
 	if plan == nil {
 		t.Fatal(diagnostics)
 	}
-	plan.Apply(t).Single(t, "Another cluster answers")
+	plan.Apply(t).Single(t, "The endpoint belongs to another cluster than expected")
 	if connection.State["identity"] != "lab" || strings.Contains(pools(t, alone), "fresh") {
 		t.Errorf("%v; the pools are %s", connection.State["identity"], pools(t, alone))
 	}
@@ -144,7 +144,7 @@ func TestAnotherCluster(t *testing.T) {
 		t.Errorf("%v: %s", found.State, diagnostics)
 	}
 	diagnostics = alone.Manage(t, "proxmox_connection").Apply(t, declared(protocol.Object{"cluster": "lab"}))
-	diagnostics.Single(t, "Another cluster answers", `Declared is "lab"`)
+	diagnostics.Single(t, "The endpoint belongs to another cluster than expected", `expects "lab"`)
 	if at := protocol.Attribute(diagnostics[0]); at != "cluster" {
 		t.Errorf("it is said at %q", at)
 	}
@@ -156,7 +156,7 @@ func TestPoolOfNobody(t *testing.T) {
 	lab := newLab(t, pvelab.Options{})
 	connection := lab.Manage(t, "proxmox_connection")
 	plan, diagnostics := connection.Plan(t, declared(protocol.Object{"pool": "other"}))
-	diagnostics.Warnings().Single(t, "The pool is not the provider's", `it is "fresh", not "other"`)
+	diagnostics.Warnings().Single(t, "The pool differs from the provider's defaults.pool", `which is "fresh", not "other"`)
 	if plan == nil || len(diagnostics) != 1 || protocol.Attribute(diagnostics[0]) != "pool" {
 		t.Fatal(diagnostics)
 	}
@@ -172,7 +172,7 @@ func TestPoolOfNobody(t *testing.T) {
 func TestNoAnswer(t *testing.T) {
 	t.Parallel()
 	for path, says := range map[string]string{
-		"/cluster/status":     "find out which cluster answers",
+		"/cluster/status":     "identify the cluster behind the endpoint",
 		"/pools":              "list the pools",
 		"/access/permissions": "read the token's privileges",
 		"/nodes":              "list the cluster's nodes",

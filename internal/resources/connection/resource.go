@@ -64,8 +64,8 @@ func (r *Resource) warnPool(plan model, diags *diag.Diagnostics) {
 	if pool == "" || !r.Ready() || r.Data.Defaults.Pool == pool {
 		return
 	}
-	diags.AddAttributeWarning(path.Root("pool"), "The pool is not the provider's",
-		fmt.Sprintf("Guests are put into the pool of the provider's defaults.pool, and ids are reserved there; it is %q, not %q.", r.Data.Defaults.Pool, pool))
+	diags.AddAttributeWarning(path.Root("pool"), "The pool differs from the provider's defaults.pool",
+		fmt.Sprintf("The provider creates guests and reserves VMIDs in defaults.pool, which is %q, not %q.", r.Data.Defaults.Pool, pool))
 }
 
 // Create looks at the cluster, and makes the pool.

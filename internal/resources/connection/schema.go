@@ -26,10 +26,9 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 	maps.Copy(attributes, found())
 	attributes["timeouts"] = timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true})
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "What a configuration expects of its cluster: which one it is, what the token may do, which storages and bridges there are on every node. " +
-			"It is checked at each apply and refresh, and everything that is not as declared is named at once. " +
-			"It also creates the pool in which guests are put and their ids are reserved.\n\n" +
-			"Destroying it changes nothing in Proxmox VE: the pool stays, since it remembers which ids were given out.",
+		MarkdownDescription: "Checks a configuration's prerequisites: the cluster's identity, the token's privileges, and the storages and bridges on every node.\n\n" +
+			"The checks run at each apply and refresh, and all failures are reported together. The resource also creates the pool that holds the provider's guests " +
+			"and VMID reservations.\n\nDestroying it changes nothing in Proxmox VE: the pool stays, since it records which VMIDs were used.",
 		Attributes: attributes,
 	}
 }
@@ -39,22 +38,21 @@ func declared() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"cluster": schema.StringAttribute{
 			Optional: true, Validators: []validator.String{stringvalidator.LengthAtLeast(1)},
-			MarkdownDescription: "The cluster's name, or `standalone:<node>` for a node without a cluster. Another one behind the endpoint is an error, " +
-				"whatever `require_ready` says. To tell takes `Sys.Audit` on `/`.",
+			MarkdownDescription: "The expected name of the cluster, or `standalone:<node>` for a node without a cluster. Another cluster behind the endpoint is an error, regardless of " +
+				"`require_ready`. The check requires `Sys.Audit` on `/`.",
 		},
 		"pool": schema.StringAttribute{
 			Optional: true, Validators: []validator.String{framework.PoolName()},
-			MarkdownDescription: "The pool of the provider's `defaults.pool`. It is created when absent, and never deleted.",
+			MarkdownDescription: "The pool that the provider's `defaults.pool` names. It is created if it does not exist, and never deleted.",
 		},
 		"capabilities": schema.SetAttribute{
 			Optional: true, ElementType: types.StringType,
-			Validators: []validator.Set{setvalidator.ValueStringsAre(stringvalidator.OneOf(privileges.CapabilityNames()...))},
-			MarkdownDescription: "What the token has to be able to do, such as `vm.create` or `seed_iso`. " +
-				"The guide on tokens and privileges lists all, with what each needs.",
+			Validators:          []validator.Set{setvalidator.ValueStringsAre(stringvalidator.OneOf(privileges.CapabilityNames()...))},
+			MarkdownDescription: "The capabilities that the token must have, such as `vm.create` or `seed_iso`. The guide on tokens and privileges lists them with their privileges.",
 		},
 		"storage_classes": schema.MapNestedAttribute{
 			Optional:            true,
-			MarkdownDescription: "Storages by a name of your own. Each has to be enabled, active and allow its content on every node that is online.",
+			MarkdownDescription: "Required storages, keyed by a label of your choice. Each must be enabled and active, and allow its content type, on every online node.",
 			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 				"storage": schema.StringAttribute{
 					Required: true, Validators: []validator.String{framework.StorageName()},
@@ -63,13 +61,13 @@ func declared() map[string]schema.Attribute {
 				"content": schema.SetAttribute{
 					Required: true, ElementType: types.StringType,
 					Validators:          []validator.Set{setvalidator.SizeAtLeast(1), setvalidator.ValueStringsAre(stringvalidator.OneOf(contents...))},
-					MarkdownDescription: "What it is for: `images`, `rootdir`, `iso`, `vztmpl`, `import`, `snippets` or `backup`.",
+					MarkdownDescription: "The content type that it must allow: `images`, `rootdir`, `iso`, `vztmpl`, `import`, `snippets` or `backup`.",
 				},
 			}},
 		},
 		"network_classes": schema.MapNestedAttribute{
 			Optional:            true,
-			MarkdownDescription: "Bridges by a name of your own. Each has to be there, and active, on every node that is online.",
+			MarkdownDescription: "Required bridges, keyed by a label of your choice. Each must exist and be active on every online node.",
 			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 				"bridge": schema.StringAttribute{
 					Required: true, Validators: []validator.String{stringvalidator.LengthAtLeast(1)},
@@ -79,11 +77,11 @@ func declared() map[string]schema.Attribute {
 		},
 		"templates": schema.SetAttribute{
 			Optional: true, ElementType: types.Int64Type,
-			MarkdownDescription: "Ids that have to be VM templates, outside the provider's `vmid_range`.",
+			MarkdownDescription: "VMIDs that must be VM templates, outside the provider's `vmid_range`.",
 		},
 		"require_ready": schema.BoolAttribute{
 			Optional: true, Computed: true, // ModifyPlan has the default.
-			MarkdownDescription: "Whether an apply fails while something is not as declared. Defaults to `true`; `false` only reports.",
+			MarkdownDescription: "Whether the apply fails if a condition is unmet. With `false`, it is only reported. Defaults to `true`.",
 		},
 	}
 }
@@ -92,34 +90,33 @@ func declared() map[string]schema.Attribute {
 func found() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"identity":       computed.String("The cluster's name, or `standalone:<node>`. Null when the token may not read it."),
-		"version":        computed.String("The version of Proxmox VE on the node that answers."),
-		"answering_node": computed.String("The node that answers the provider's requests. Null when the token may not read it."),
+		"version":        computed.String("The Proxmox VE version of the node that serves the API."),
+		"answering_node": computed.String("The node that serves the provider's API requests. Null when the token may not read it."),
 		"nodes": schema.MapNestedAttribute{
 			Computed: true, MarkdownDescription: "The nodes by name.",
 			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-				"online":  computed.Bool("Whether the node is online."),
-				"version": computed.String("Its version of Proxmox VE. Null when it does not answer."),
-				"clock_skew_seconds": computed.Int64("How far its clock is ahead of this machine's, in steps of ten seconds. " +
-					"Null when it does not answer or without `Sys.Audit` on the node."),
+				"online":             computed.Bool("Whether the node is online."),
+				"version":            computed.String("The node's Proxmox VE version. Null when it does not respond."),
+				"clock_skew_seconds": computed.Int64("How far the node's clock is ahead of this machine's, in steps of ten seconds. Null when it does not respond, or without `Sys.Audit` on the node."),
 			}},
 		},
-		"failure_domains": computed.StringList("What can fail on its own: the names of the nodes that are online, sorted."),
+		"failure_domains": computed.StringList("The failure domains: the sorted names of the online nodes."),
 		"privileges": schema.MapNestedAttribute{
-			Computed: true, MarkdownDescription: "How surely the token holds what each of the `capabilities` needs.",
+			Computed: true, MarkdownDescription: "For each of the `capabilities`, whether the token has the privileges that it requires.",
 			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-				"state":    computed.String("`proven`: held on all declared objects, or on all of their kind. `inferred`: held on some objects. `missing`: not held."),
-				"missing":  computed.StringList("What is missing, such as `VM.Clone on /vms/9000`."),
-				"inferred": computed.StringList("What is held on some objects only."),
+				"state":    computed.String("`proven`: granted on all declared objects, or on all objects of their kind. `inferred`: granted on some objects only. `missing`: not granted."),
+				"missing":  computed.StringList("The missing privileges, such as `VM.Clone on /vms/9000`."),
+				"inferred": computed.StringList("The privileges that are granted on some objects only."),
 			}},
 		},
 		"ready": computed.Bool("Whether no condition is `unmet`."),
 		"conditions": schema.ListNestedAttribute{
-			Computed: true, MarkdownDescription: "Everything that was checked, the unmet first.",
+			Computed: true, MarkdownDescription: "All conditions that were checked, the unmet ones first.",
 			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 				"type":    computed.String("`cluster`, `quorum`, `version`, `node`, `clock`, `pool`, `capability`, `storage`, `network` or `template`."),
-				"subject": computed.String("What it is about: the node, capability, class or id."),
-				"status":  computed.String("`met`, `unmet`, or `unknown` where the token may not read it or the node does not answer."),
-				"reason":  computed.String("Why, where it is not met; and, where it is unknown, which privilege would tell."),
+				"subject": computed.String("The node, capability, label or VMID that was checked."),
+				"status":  computed.String("`met`, `unmet`, or `unknown` if the token may not read it or the node does not respond."),
+				"reason":  computed.String("Why the condition is unmet or, if it is unknown, which privilege the check requires."),
 			}},
 		},
 	}

@@ -50,7 +50,7 @@ resource "proxmox_fence_action" "test" {
 	}
 
 	write(quorate, "", 1, "")
-	if output := acctest.MustRun(t, workspace, "apply", "-auto-approve"); !strings.Contains(acctest.Unwrap(output), "A fence always takes a node with quorum") {
+	if output := acctest.MustRun(t, workspace, "apply", "-auto-approve"); !strings.Contains(acctest.Unwrap(output), "A fence always requires a node with quorum") {
 		t.Errorf("nothing says that quorum is no option any more:\n%s", output)
 	}
 	wantFence("fenced")

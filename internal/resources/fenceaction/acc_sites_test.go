@@ -63,7 +63,7 @@ func TestAccFence_twoSites(t *testing.T) {
 	acctest.Must(t, dc1.Hand.Configure(context.Background(), stranger, byhand.Params{"onboot": 1}))
 	output, err = apply("dc2")
 	if err == nil || !strings.Contains(acctest.Unwrap(output), "onboot-off") {
-		t.Fatalf("it moves though the fence would not last: %v\n%s", err, output)
+		t.Fatalf("it moves though the fence is not durable: %v\n%s", err, output)
 	}
 	want("with onboot", "running", "stopped")
 

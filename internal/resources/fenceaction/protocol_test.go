@@ -191,10 +191,10 @@ func TestFenceFailsHalfway(t *testing.T) {
 			}
 			b.wantStarts(t, 2)
 			if createFirst {
-				diagnostics.Warnings().Says(t, "not brought back", "VM 101, VM 102")
+				diagnostics.Warnings().Says(t, "will not be restored", "VM 101, VM 102")
 				return
 			}
-			diagnostics.Warnings().Says(t, "goes on from here", "VM 101, VM 102", "If the apply ends before")
+			diagnostics.Warnings().Says(t, "continues from here", "VM 101, VM 102", "If the apply ends before")
 			fence.HandTo(b.next(t))
 			ok(t, fence.Apply(t, nil))
 			b.wantPower(t, "brought back", 101, "running")
@@ -211,7 +211,7 @@ func TestFenceHalfwayIsBroughtBack(t *testing.T) {
 		b, fence := outlasted(t, version, stopOf(nil), func(b *bench, _ *protocol.Resource) {
 			protocol.Must(t, b.Hand.Call(t.Context(), http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": "vm:101", "state": "started"}, nil))
 			b.Faults().HangHA(true)
-		}, "HA wanted these guests started", "VM 101 runs on pve2", "Nothing is stopped by now")
+		}, "The fence changed the requested HA state of these guests", "VM 101 runs on pve2", "Nothing is stopped by now")
 		if got := beforeOf(fence.State); got != "vm 101 started" {
 			t.Errorf("kept is %q", got)
 		}

@@ -82,9 +82,9 @@ func warnForgotten(ctx context.Context, state model, diags *diag.Diagnostics) {
 	if diags.HasError() || state.UnfenceOnDestroy.ValueBool() {
 		return
 	}
-	diags.AddWarning("The fence is only forgotten",
-		fmt.Sprintf("Nothing is started and no link is taken up by destroying it: what was fenced stays as it is (%s). "+
-			"unfence_on_destroy = true, applied before, brings it back.", list(readTaken(ctx, state.Before, diags))))
+	diags.AddWarning("Destroying the fence does not undo it",
+		fmt.Sprintf("Destroying this resource only removes it from the state: no guest is started and no link is brought up (%s). To undo the fence, apply "+
+			"unfence_on_destroy = true first.", list(readTaken(ctx, state.Before, diags))))
 }
 
 // list names what a fence took.
@@ -160,9 +160,9 @@ func warn(proof fencing.Proof, diags *diag.Diagnostics) {
 	reasons := strings.Join(proof.Reasons, "\n")
 	switch proof.State {
 	case fencing.Transient:
-		diags.AddWarning("The fence holds, but would not last", reasons)
+		diags.AddWarning("The fence holds, but is not durable", reasons)
 	case fencing.Unknown:
-		diags.AddWarning("Whether the fence holds cannot be told", reasons)
+		diags.AddWarning("Cannot verify whether the fence holds", reasons)
 	case fencing.Lapsed:
 		diags.AddWarning("The fence has lapsed", reasons+"\n\nIt is performed again when triggers change, or with refence = true.")
 	case fencing.Fenced:
@@ -181,7 +181,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	proof, err := fencing.Prove(ctx, client, fence)
 	switch {
 	case apierrors.IsUnavailable(err):
-		proof = fencing.Proof{State: fencing.Unknown, Reasons: []string{"nobody answers: " + err.Error()}}
+		proof = fencing.Proof{State: fencing.Unknown, Reasons: []string{"no node responds: " + err.Error()}}
 	case err != nil:
 		framework.AddError(&resp.Diagnostics, "prove the fence again: "+fences.Doing(fence), err)
 		return
@@ -223,18 +223,16 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	before := readTaken(ctx, state.Before, &resp.Diagnostics)
 	if resumed, _ := framework.GetPrivate[string](ctx, req.Private, privateResumed, &resp.Diagnostics); resumed == state.target() {
 		r.Data.Fences.Saw(state.target(), before)
-		resp.Diagnostics.AddWarning("The fence is handed over",
-			"The fence that replaces it goes on from here, and brings back what this one took: "+list(before)+". "+
-				"If the apply ends before that one is made, nothing does.")
+		resp.Diagnostics.AddWarning("The new fence takes over from the one that it replaces",
+			"The new fence continues from here, and will restore what this one stopped: "+list(before)+". If the apply ends before the new fence is created, nothing restores it.")
 		return
 	}
 	if !state.UnfenceOnDestroy.ValueBool() {
 		return
 	}
 	if r.Data.Fences.WasPerformed(state.target()) {
-		resp.Diagnostics.AddWarning("What the replaced fence took is not brought back",
-			"The fence that replaces it was made first, with create_before_destroy, and holds. It brings back what it found running itself, "+
-				"and not what this one had found: "+list(before))
+		resp.Diagnostics.AddWarning("Guests and links that the replaced fence stopped will not be restored",
+			"The new fence was created first, with create_before_destroy, and holds. It restores only what it found running itself, not what this one found: "+list(before))
 		return
 	}
 	fence := state.Fence(ctx, &resp.Diagnostics)
@@ -243,7 +241,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	defer cancel()
 	left, err := fencing.Unfence(ctx, client, fence, before)
 	if len(left) > 0 {
-		resp.Diagnostics.AddWarning("Not everything that ran was brought back", strings.Join(left, "\n"))
+		resp.Diagnostics.AddWarning("Cannot restore everything that the fence stopped", strings.Join(left, "\n"))
 	}
-	framework.AddError(&resp.Diagnostics, "bring back what the fence took ("+fences.Doing(fence)+")", err)
+	framework.AddError(&resp.Diagnostics, "restore what the fence stopped ("+fences.Doing(fence)+")", err)
 }

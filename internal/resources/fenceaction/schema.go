@@ -25,43 +25,42 @@ import (
 // Schema describes the resource.
 func (r *Resource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Stops a VM, cuts it off the network, or empties a node, proves it, and keeps the proof: a service is started elsewhere " +
-			"only when this resource says that the old place is quiet. Everything that is refused is refused before anything is stopped, " +
-			"and what cannot be proven is `unknown`, never fenced.\n\n" +
-			"Guests that the provider does not own are reached with `foreign = true` and the provider's `fence_scope` alone.\n\n" +
-			"Each refresh proves the fence again. One that has lapsed, for somebody or HA has started a guest again, is shown and left alone: " +
-			"a fail-back would be stopped by the next scheduled apply otherwise. It is performed again when `triggers` change, or with `refence = true`.",
+		MarkdownDescription: "Fences a VM or a node: stops the VM, disconnects its network, or stops all guests of the node, and verifies the result.\n\n" +
+			"Let a service at another site depend on this resource, so that it starts only once the old one is known to be down. All checks run before anything is " +
+			"stopped, and a result that cannot be verified is `unknown`, never `fenced`.\n\n" +
+			"To fence guests that the provider does not manage, set `foreign = true` and list them in the provider's `fence_scope`.\n\n" +
+			"Each refresh verifies the fence again. If somebody or HA has started a guest since, the fence is reported as `lapsed` and not repeated, so that a " +
+			"scheduled apply does not stop a failback. It is performed again when `triggers` change, or with `refence = true`.",
 		Attributes: attributes(),
 	}
 }
 
 func attributes() map[string]schema.Attribute {
 	all := map[string]schema.Attribute{
-		"unfence_on_destroy": flag("Whether destroying this resource starts again what ran before, or takes the links up again, " +
-			"once the node is online and quorate; HA's requested state goes back to started with it. Left out, destroying only forgets the fence."),
-		"refence": flag("Whether a fence that has lapsed is performed again by the next apply."),
+		"unfence_on_destroy": flag("Whether destroying this resource restarts the guests that ran before, or reconnects the links, once the node is online and quorate. This also sets " +
+			"HA's requested state back to `started`. Otherwise destroying it only removes it from the state."),
+		"refence": flag("Whether the next apply repeats a fence that has lapsed."),
 		"triggers": schema.MapAttribute{
 			Optional: true, ElementType: types.StringType,
-			MarkdownDescription: "Any values: a change performs the fence again.",
+			MarkdownDescription: "Arbitrary values. Changing one performs the fence again.",
 		},
 		"state": schema.StringAttribute{
 			Computed: true, PlanModifiers: []planmodifier.String{stringplanmodifier.UseStateForUnknown()},
-			MarkdownDescription: "`fenced` is proven and lasts; `transient` is proven just now, and `reasons` say what would undo it; " +
-				"`unknown` cannot be proven, as of a node that is off; `lapsed` holds no more.",
+			MarkdownDescription: "The fence's state. `fenced`: verified and durable. `transient`: verified now, but `reasons` lists what could undo it. `unknown`: cannot be verified, " +
+				"such as for a node that is off. `lapsed`: a guest runs again, or a link is up.",
 		},
 		"reasons": schema.ListAttribute{
 			Computed: true, ElementType: types.StringType, PlanModifiers: []planmodifier.List{listplanmodifier.UseStateForUnknown()},
-			MarkdownDescription: "Why the state is not simply `fenced`.",
+			MarkdownDescription: "Why the state is not `fenced`.",
 		},
 		"checks": schema.MapAttribute{
 			Computed: true, ElementType: types.BoolType, PlanModifiers: []planmodifier.Map{mapplanmodifier.UseStateForUnknown()},
-			MarkdownDescription: "What was checked for the last proof, and whether it held: `stopped`, `links-down`, `node`, `onboot-off`, `ha`; " +
-				"and `not-locked`, as `false`, while a backup, migration or rollback may start a guest.",
+			MarkdownDescription: "The checks of the last verification, and whether each passed: `stopped`, `links-down`, `node`, `onboot-off` and `ha`. `not-locked` appears, as " +
+				"`false`, while a backup, migration or rollback may start a guest.",
 		},
 		"fenced_at": schema.StringAttribute{
 			Computed: true, PlanModifiers: []planmodifier.String{stringplanmodifier.UseStateForUnknown()},
-			MarkdownDescription: "When the fence was performed and proven, in UTC (RFC 3339). Null for one that failed when it had begun: " +
-				"the next apply replaces it by one that goes on from there.",
+			MarkdownDescription: "When the fence was performed and verified, in UTC (RFC 3339). Null if it failed partway: the next apply replaces it with a fence that continues from there.",
 		},
 		"before": takenAttribute(),
 	}
@@ -73,14 +72,14 @@ func attributes() map[string]schema.Attribute {
 func takenAttribute() schema.Attribute {
 	return schema.SingleNestedAttribute{
 		Computed: true, PlanModifiers: []planmodifier.Object{objectplanmodifier.UseStateForUnknown()},
-		MarkdownDescription: "What ran, or was up, before, and is brought back by `unfence_on_destroy`; null where nothing did.",
+		MarkdownDescription: "The guests that ran and the links that were up before the fence, which `unfence_on_destroy` restores. Null if there were none.",
 		Attributes: map[string]schema.Attribute{
 			"guests": schema.ListNestedAttribute{
 				Computed: true, MarkdownDescription: "The guests.",
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 					"kind":         computed.String("`vm` or `container`."),
 					"vmid":         computed.Int64("The guest's id."),
-					"ha_requested": computed.String("The state that HA was asked for, such as `started`; empty for a guest that HA does not manage, or where that cannot be read."),
+					"ha_requested": computed.String("The guest's requested HA state, such as `started`. Empty if HA does not manage the guest, or the state cannot be read."),
 				}},
 			},
 			"links_up": computed.StringList("The network devices."),

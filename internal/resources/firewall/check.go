@@ -64,7 +64,7 @@ func (c *check) macros(ctx context.Context) {
 		if slices.Contains(known, name) {
 			continue
 		}
-		text := fmt.Sprintf("The node knows no macro %q.", name)
+		text := fmt.Sprintf("Proxmox VE has no firewall macro %q.", name)
 		if at := slices.IndexFunc(known, func(k string) bool { return strings.EqualFold(k, name) }); at >= 0 {
 			text = fmt.Sprintf("The macro is written %q.", known[at])
 		}
@@ -78,7 +78,7 @@ func (c *check) inRange(data *framework.ProviderData) {
 		return
 	}
 	c.diags.AddAttributeError(path.Root("scope"), "The guest lies outside vmid_range",
-		fmt.Sprintf("Guest %d is not in %s: nothing outside it is ever changed.", c.scope.VMID, data.VMIDRange))
+		fmt.Sprintf("Guest %d is not in %s, and the provider changes no guest outside that range.", c.scope.VMID, data.VMIDRange))
 }
 
 // guest looks at the network devices of a guest that exists, and remembers its
@@ -143,7 +143,7 @@ func (c *check) takeover(ctx context.Context) {
 	}
 	if foreign > 0 {
 		c.diags.AddAttributeWarning(path.Root("rules"), fmt.Sprintf("%d rules of %s are removed", foreign, c.scope),
-			`The list of rules is owned whole, and those are not configured. With ownership = "tagged" they stay; an import shows them.`)
+			"This resource manages the whole list of rules, and those are not in the configuration. To keep them, set ownership = \"tagged\", or import the firewall to see them.")
 	}
 }
 
@@ -163,7 +163,7 @@ func (c *check) nodeLockout(ctx context.Context) {
 		a.port, a.macro, a.service = entrance.port, entrance.macro, entrance.service
 		if !a.open(c.want.rules, accepts) {
 			c.diags.AddAttributeWarning(path.Root("rules"), "The node's rules may lock the provider out",
-				fmt.Sprintf("They are seen to refuse TCP port %d to %s, where the provider runs, or to leave it to a security group.", a.port, from))
+				fmt.Sprintf("They block TCP port %d for %s, where the provider runs, or pass that traffic to a security group.", a.port, from))
 			return
 		}
 	}
@@ -191,7 +191,7 @@ func (c *check) lockout(ctx context.Context, run *plannedDefinitions, creates bo
 	}
 	switch why, err := judge(ctx, planned); {
 	case err != nil && (enables || !apierrors.IsPermission(err)):
-		framework.AddWarning(c.diags, "see whether the cluster's firewall locks the provider out", err)
+		framework.AddWarning(c.diags, "check whether the cluster's firewall locks the provider out", err)
 	case why != "" && enables:
 		c.diags.AddAttributeWarning(path.Root("options").AtName("enabled"), lockedOut, "The apply will refuse it. "+why)
 	case why != "":
@@ -217,17 +217,17 @@ func (c *check) lockedOut(ctx context.Context, planned definitions) (why string,
 	if err != nil || why == "" {
 		return "", err
 	}
-	return fmt.Sprintf("It is switched on for all nodes at once, and %s.\n\n"+
-		"Add a rule that accepts TCP ports 8006 and 22 from there, before any that refuses them, or put the address into the set `management`, which PVE lets in where no rule refuses it. "+
-		"Where another resource configures the rule, set, alias or security group, this one has to depend on it (depends_on). "+
-		"If something else keeps the nodes reachable, say accept_lockout_risk = true.", why), nil
+	return fmt.Sprintf("It is enabled on all nodes at once, and %s.\n\n"+
+		"Add a rule that accepts TCP ports 8006 and 22 from there, before any rule that blocks them, or add the address to the IP set `management`, which "+
+		"Proxmox VE lets in unless a rule blocks it. If another resource configures the rule, set, alias or security group, add it to depends_on. If something "+
+		"else keeps the nodes reachable, set accept_lockout_risk = true.", why), nil
 }
 
 // staysOpen refuses, before anything is changed, what would lock the provider out.
 func (j *job) staysOpen(ctx context.Context, planned, state model) bool {
 	c := check{client: j.client, planned: planned, state: state, scope: j.scope, want: j.want, diags: j.diags}
 	why, err := c.lockedOut(ctx, newDefinitions())
-	framework.AddError(j.diags, "see whether the cluster's firewall locks the provider out", err)
+	framework.AddError(j.diags, "check whether the cluster's firewall locks the provider out", err)
 	if why != "" {
 		j.diags.AddAttributeError(path.Root("options").AtName("enabled"), lockedOut, "Nothing was changed. "+why)
 	}

@@ -73,7 +73,7 @@ func (v *validation) comments(want ruleset, known bool) {
 		case wrong != "":
 			v.refuse(at, wrong)
 		case seen[on]:
-			v.refuse(at, "is there in another spelling too")
+			v.refuse(at, "duplicates another key in a different spelling")
 		case known && !want.holds(on):
 			v.refuse(at, `names nothing that is configured here: an alias ("office"), a set ("+admins") or a member of one ("+admins/10.0.9.0/24")`)
 		}

@@ -56,7 +56,7 @@ func TestCommentRoundTrip(t *testing.T) {
 				apply(t, firewall, config(text))
 				wantEmpty(t, lab, firewall, config(text))
 			}
-			for text, why := range map[string]string{"one\ntwo": "is one line", "one\n": "is one line", "edge\t": "without blanks", "voilà": "ends with 'à'"} {
+			for text, why := range map[string]string{"one\ntwo": "must be one line", "one\n": "must be one line", "edge\t": "trailing whitespace", "voilà": "ends with 'à'"} {
 				wantRefused(t, lab, firewall, config(text), why)
 			}
 		})

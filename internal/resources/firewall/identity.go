@@ -15,8 +15,8 @@ import (
 // IdentitySchema describes what identifies a firewall: what it belongs to.
 func (r *Resource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
 	resp.IdentitySchema = identityschema.Schema{Attributes: map[string]identityschema.Attribute{
-		"id":  identityschema.StringAttribute{RequiredForImport: true, Description: "What the firewall belongs to, as in the attribute id: vm/20001, node/pve1, cluster:tag."},
-		"uid": identityschema.StringAttribute{OptionalForImport: true, Description: "The random id in the marker of the guest that it belongs to; ids of guests are used again."},
+		"id":  identityschema.StringAttribute{RequiredForImport: true, Description: "The firewall's scope, as in the id attribute: vm/20001, node/pve1, cluster:tag."},
+		"uid": identityschema.StringAttribute{OptionalForImport: true, Description: "The uid of the guest that the firewall belongs to. Unlike a VMID, it is never reused."},
 	}}
 }
 

@@ -82,7 +82,7 @@ func (j *job) exists(ctx context.Context) error {
 func parseID(id string) (scope proxmox.FirewallScope, tag string, err error) {
 	place, tag, tagged := strings.Cut(id, ":")
 	if tagged && !lowerName.MatchString(tag) {
-		return scope, "", fmt.Errorf("%q is no tag", tag)
+		return scope, "", fmt.Errorf("%q is not a valid tag", tag)
 	}
 	kind, name, named := strings.Cut(place, "/")
 	scope.Kind = proxmox.FirewallKind(kind)
@@ -102,7 +102,7 @@ func parseID(id string) (scope proxmox.FirewallScope, tag string, err error) {
 		name = ""
 	}
 	if name == "" || err != nil || scope.String() != place {
-		return scope, "", fmt.Errorf("an id is vm/<id>, container/<id>, node/<name>, cluster or security_group/<name>, with :<tag> behind it where only tagged rules are owned")
+		return scope, "", fmt.Errorf("the import id must be vm/<id>, container/<id>, node/<name>, cluster or security_group/<name>, followed by :<tag> to manage only tagged rules")
 	}
 	return scope, tag, nil
 }

@@ -62,7 +62,7 @@ type current struct {
 const tries = 13
 
 // errMoved says that the rules are not as they were left.
-var errMoved = errors.New("somebody else changes the rules at the same time, or PVE keeps them otherwise than they were written")
+var errMoved = errors.New("somebody else is changing the rules at the same time, or Proxmox VE stored a rule in another form than it was sent")
 
 // run does the job.
 func (j *job) run(ctx context.Context) error {
@@ -114,8 +114,8 @@ func (j *job) lookAt(config *proxmox.GuestConfig) {
 
 func warnOfNICs(scope proxmox.FirewallScope, config *proxmox.GuestConfig, diags *diag.Diagnostics) {
 	if slots := config.UnfilteredNICs(); len(slots) > 0 {
-		diags.AddWarning(fmt.Sprintf("The firewall of %s does not see %s", scope, strings.Join(slots, ", ")),
-			"A guest's firewall is in force on those network devices only whose own flag is on: set firewall = true in the guest's network.")
+		diags.AddWarning(fmt.Sprintf("The firewall of %s does not filter %s", scope, strings.Join(slots, ", ")),
+			"A guest's firewall applies only to network devices that have it enabled: set firewall = true in the guest's network.")
 	}
 }
 

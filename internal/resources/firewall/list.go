@@ -30,12 +30,12 @@ type listFilter struct {
 func (l *listResource) ListResourceConfigSchema(_ context.Context, _ tflist.ListResourceSchemaRequest, resp *tflist.ListResourceSchemaResponse) {
 	attributes := listing.FilterAttributes()
 	attributes["foreign"] = schema.BoolAttribute{
-		Optional: true, MarkdownDescription: "Whether the firewalls that belong to no guest are listed too: the cluster's, the nodes', and security groups. `name`, `node`, `pool` and `tags` are about guests.",
+		Optional: true, MarkdownDescription: "Whether to also list the firewalls of the cluster and the nodes, and security groups. The filters `name`, `node`, `pool` and `tags` apply to guests only.",
 	}
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "The firewalls of the VMs and containers in the provider's `vmid_range` that carry its marker. " +
-			"One that has neither rules nor options is not listed. It reads the configuration of each guest in the range that the filters let pass, " +
-			"and the rules, and at times the options, of those with a marker.",
+		MarkdownDescription: "Lists the firewalls of the provider's own VMs and containers in `vmid_range`.\n\n" +
+			"A firewall without rules and options is not listed. The query reads the configuration of each guest in the range that matches the filters, and the " +
+			"rules and, if needed, the options of those with the provider's marker.",
 		Attributes: attributes,
 	}
 }

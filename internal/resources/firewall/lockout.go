@@ -135,7 +135,7 @@ func (d definitions) shut(from netip.Addr, rules []proxmox.FirewallRule) string 
 	for _, entrance := range entrances {
 		a.port, a.macro, a.service = entrance.port, entrance.macro, entrance.service
 		if !a.open(rules, otherwise) {
-			return fmt.Sprintf("no rule is seen to accept TCP port %d from %s, where the provider runs", a.port, from)
+			return fmt.Sprintf("no rule is known to accept TCP port %d from %s, where the provider runs", a.port, from)
 		}
 	}
 	return ""

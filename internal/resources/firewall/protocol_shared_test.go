@@ -39,7 +39,7 @@ func TestNode(t *testing.T) {
 	if plan == nil {
 		t.Fatal(diagnostics)
 	}
-	diagnostics.Warnings().Says(t, "may lock the provider out", "port 8006 to 127.0.0.1")
+	diagnostics.Warnings().Says(t, "may lock the provider out", "port 8006 for 127.0.0.1")
 	shut["accept_lockout_risk"] = true
 	if _, diagnostics := firewall.Plan(t, shares(object{"node": "pve2"}, shut)); len(diagnostics) != 0 {
 		t.Errorf("an accepted risk is warned of: %s", diagnostics)
@@ -71,7 +71,7 @@ func TestCluster(t *testing.T) {
 	wantRefused(t, lab, firewall, on(object{"rules": []any{port("22", nil)}}), lockout, "8006 from 127.0.0.1")
 	wantRefused(t, lab, firewall, on(nil), lockout)
 	mend := lab.Spoil(t, pvelab.Fault{Method: http.MethodGet, Path: at + "/rules", Status: http.StatusInternalServerError, Text: "no answer", Times: -1})
-	wantRefused(t, lab, firewall, on(nil), "see whether the cluster's firewall locks the provider out", "no answer")
+	wantRefused(t, lab, firewall, on(nil), "check whether the cluster's firewall locks the provider out", "no answer")
 	mend()
 	plan, diagnostics := firewall.Plan(t, on(object{"rules": []any{port("22", object{"source": protocol.Unknown})}}))
 	if plan == nil {
@@ -131,7 +131,7 @@ func TestGroup(t *testing.T) {
 
 	apply(t, firewall, config("two", "80"))
 	byHand(t, lab.Hand, http.MethodPost, at, byhand.Params{"type": "in", "action": "DROP", "comment": "theirs"})
-	firewall.Apply(t, nil).Says(t, "The security group web stays", "rules that are not the resource's own")
+	firewall.Apply(t, nil).Says(t, "The security group web was not deleted", "rules that this resource does not manage")
 	if rules() != "[theirs]" {
 		t.Errorf("the rules' comments are %s", rules())
 	}
@@ -167,7 +167,7 @@ func TestBrokenGroup(t *testing.T) {
 	firewall := lab.Manage(t, "proxmox_firewall")
 	config := shares(object{"security_group": "web"}, object{"rules": []any{port("80", nil)}})
 	lab.Spoil(t, pvelab.Fault{Method: http.MethodPost, Path: "/cluster/firewall/groups/web", Status: http.StatusInternalServerError, Text: "no, and no"})
-	firewall.Apply(t, config).Says(t, "set up the firewall of security_group/web", "no, and no")
+	firewall.Apply(t, config).Says(t, "create the firewall of security_group/web", "no, and no")
 	if groups := namesOf(t, lab.Hand, "/cluster/firewall/groups", "group"); len(groups) > 0 || firewall.State != nil {
 		t.Errorf("left is %v; the state is %v", groups, firewall.State)
 	}

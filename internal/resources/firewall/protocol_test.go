@@ -178,7 +178,7 @@ func TestContainer(t *testing.T) {
 	if len(diagnostics.Errors()) != 0 {
 		t.Fatal(diagnostics)
 	}
-	diagnostics.Warnings().Says(t, "The firewall of container/20005 does not see net0")
+	diagnostics.Warnings().Says(t, "The firewall of container/20005 does not filter net0")
 	wantRules(t, lab.Hand, at, "in ACCEPT HTTPS net0")
 	wantEmpty(t, lab, firewall, config)
 	apply(t, firewall, nil)
@@ -218,12 +218,12 @@ func TestStrangers(t *testing.T) {
 	theirs := map[string]string{"enable": "1", "policy_in": "REJECT"}
 	byHand(t, lab.Hand, http.MethodPut, at(20000)+"/options", byhand.Params{"enable": 1, "policy_in": "REJECT"})
 	lab.NextRun(t)
-	wantRefused(t, lab, firewall, of(20000, object{"options": object{"enabled": false}}), "change the firewall of vm/20000", "is not managed by this provider")
-	lost.Apply(t, nil).Says(t, "The firewall of vm/20000 was left alone")
+	wantRefused(t, lab, firewall, of(20000, object{"options": object{"enabled": false}}), "update the firewall of vm/20000", "is not managed by this provider")
+	lost.Apply(t, nil).Says(t, "The firewall of vm/20000 was not reset")
 	if lost.State != nil {
 		t.Errorf("it is kept: %v", lost.State)
 	}
-	firewall.Refresh(t).Says(t, "The firewall of vm/20000 is another guest's now")
+	firewall.Refresh(t).Says(t, "The firewall of vm/20000 is gone: another guest has its VMID")
 	if firewall.State != nil {
 		t.Errorf("it is kept: %v", firewall.State)
 	}
@@ -282,7 +282,7 @@ func TestPlansTell(t *testing.T) {
 	if plan == nil {
 		t.Fatal(diagnostics)
 	}
-	diagnostics.Warnings().Says(t, "does not see net0", "1 rules of vm/20000 are removed")
+	diagnostics.Warnings().Says(t, "does not filter net0", "1 rules of vm/20000 are removed")
 	for _, owned := range []object{
 		{"options": enabled, "ownership": "tagged", "tag": "mine", "rules": []any{}},
 		{"options": enabled, "rules": []any{allow(object{"enabled": false}), allow(nil)}},
@@ -293,7 +293,7 @@ func TestPlansTell(t *testing.T) {
 			t.Errorf("with %v it tells of rules that stay: %s", owned, diagnostics)
 		}
 	}
-	for macro, says := range map[string]string{"Nope": `knows no macro "Nope"`, "https": `is written "HTTPS"`} {
+	for macro, says := range map[string]string{"Nope": `has no firewall macro "Nope"`, "https": `is written "HTTPS"`} {
 		plan, diagnostics := lab.Manage(t, "proxmox_firewall").Plan(t, of(20000, object{"rules": []any{allow(nil), allow(object{"macro": macro})}}))
 		if plan != nil {
 			t.Fatalf("%s is planned", macro)
@@ -335,7 +335,7 @@ func TestBrokenFirewall(t *testing.T) {
 			})
 			fault.Status, fault.Text = http.StatusInternalServerError, "no, and no"
 			lab.Spoil(t, fault)
-			firewall.Apply(t, config).Errors().Says(t, "set up the firewall of vm/20000", "no, and no")
+			firewall.Apply(t, config).Errors().Says(t, "create the firewall of vm/20000", "no, and no")
 			if options := optionsOf(t, lab.Hand, at(20000)); options["enable"] == "1" && name != "a look" {
 				t.Error("a firewall without its rules is in force")
 			}

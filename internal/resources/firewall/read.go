@@ -41,7 +41,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	case (gone || apierrors.IsNoQuorum(err)) && r.Data.KeepsState(ctx, &resp.Diagnostics):
 		return
 	case gone && stranger:
-		resp.Diagnostics.AddWarning("The firewall of "+j.scope.String()+" is another guest's now", err.Error())
+		resp.Diagnostics.AddWarning("The firewall of "+j.scope.String()+" is gone: another guest has its VMID", err.Error())
 		fallthrough
 	case gone:
 		resp.State.RemoveResource(ctx)

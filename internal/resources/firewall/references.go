@@ -77,10 +77,10 @@ func (j *job) checkNames(ctx context.Context) error {
 type missingError []proxmox.FirewallName
 
 func (e missingError) Error() string {
-	return "Its rules or IP sets name " + join(e) + ", which does not exist or is to be removed. Nothing was changed.\n\n" +
-		"Configure it as well. Where another resource makes it, let this one depend on that one (depends_on). " +
-		"If that is a cycle, because the cluster's rules use a security group that uses the cluster's IP sets or aliases, split the cluster's firewall in two resources with scope = { cluster = true }: " +
-		"one with ip_sets and aliases, on which the group depends, and one with rules and options, which depends on the group."
+	return "Its rules or IP sets refer to " + join(e) + ", which does not exist or is being removed. Nothing was changed.\n\n" +
+		"Add it to the configuration. If another resource creates it, add that resource to depends_on. If that is a cycle, because the cluster's rules use a " +
+		"security group that uses the cluster's IP sets or aliases, split the cluster's firewall in two resources with scope = { cluster = true }: one with " +
+		"ip_sets and aliases, on which the group depends, and one with rules and options, which depends on the group."
 }
 
 func join(names []proxmox.FirewallName) string {
@@ -109,25 +109,25 @@ func (c *check) names(ctx context.Context) {
 	}
 	names, err := missing(ctx, c.client, c.scope, c.want, was)
 	if err != nil {
-		framework.AddWarning(c.diags, "see whether what the rules name stays", err)
+		framework.AddWarning(c.diags, "check that the IP sets and aliases in the rules still exist", err)
 		return
 	}
 	names = slices.DeleteFunc(names, func(name proxmox.FirewallName) bool { return !gone.Has(name) })
 	if len(names) > 0 {
-		c.diags.AddAttributeError(path.Root("rules"), "Rules name what the plan removes",
-			fmt.Sprintf("The rules or IP sets of %s still name %s. Take it out of them as well, or leave it configured.", c.scope, join(names)))
+		c.diags.AddAttributeError(path.Root("rules"), "Cannot remove an IP set or alias: rules still refer to it",
+			fmt.Sprintf("The rules or IP sets of %s still refer to %s. Remove these references too, or keep it in the configuration.", c.scope, join(names)))
 	}
 }
 
 // keep warns of what stays because others name it, and remembers it for the next plan.
 func (j *job) keep(name proxmox.FirewallName, users []string) {
 	j.kept = append(j.kept, name)
-	then := "The next plan removes it, if they no longer do by then."
+	then := "The next apply deletes it, once they no longer use it."
 	if j.leaving {
-		then = "It is in no state any more: remove it in Proxmox VE when they no longer do."
+		then = "Terraform no longer manages it: delete it in Proxmox VE once they no longer use it."
 	}
-	j.diags.AddWarning(fmt.Sprintf("%s of %s stays", capital(name.String()), j.scope),
-		fmt.Sprintf("It is still named by %s, where rules would do nothing without it. %s", strings.Join(users, ", "), then))
+	j.diags.AddWarning(fmt.Sprintf("%s of %s was not deleted: it is in use", capital(name.String()), j.scope),
+		fmt.Sprintf("It is still used by %s, whose rules would have no effect without it. %s", strings.Join(users, ", "), then))
 }
 
 func capital(text string) string { return strings.ToUpper(text[:1]) + text[1:] }

@@ -35,7 +35,7 @@ func TestRulesNameWhatIsNot(t *testing.T) {
 	if plan != nil && len(diagnostics.Errors()) == 0 {
 		t.Error("a plan that removes a set which its rule names is not refused")
 	}
-	diagnostics.Errors().Says(t, "Rules name what the plan removes", "the IP set blocked")
+	diagnostics.Errors().Says(t, "rules still refer to it", "the IP set blocked")
 
 	// What the cluster has is good for all.
 	byHand(t, lab.Hand, http.MethodPost, "/cluster/firewall/ipset", byhand.Params{"name": "blocked"})
@@ -68,7 +68,7 @@ func TestNamesInUseStay(t *testing.T) {
 
 	none := of(object{"options": object{"policy_in": "DROP"}})
 	told := shared.Apply(t, none)
-	told.Warnings().Says(t, "The IP set blocked of cluster stays", "named by vm/20000", "The alias lan of cluster stays")
+	told.Warnings().Says(t, "The IP set blocked of cluster was not deleted", "used by vm/20000", "The alias lan of cluster was not deleted")
 	if len(told) != 2 || !slices.Equal(names(), []string{"blocked", "lan"}) {
 		t.Fatalf("left are %v: %s", names(), told)
 	}
@@ -97,7 +97,7 @@ func TestGroupInUseStays(t *testing.T) {
 	group := lab.Manage(t, "proxmox_firewall")
 	apply(t, group, shares(object{"security_group": "web"}, object{"rules": []any{port("80", nil)}}))
 	byHand(t, lab.Hand, http.MethodPost, at(20000)+"/rules", byhand.Params{"type": "group", "action": "web", "enable": 1})
-	group.Apply(t, nil).Warnings().Says(t, "The security group web of security_group/web stays", "vm/20000", "remove it in Proxmox VE")
+	group.Apply(t, nil).Warnings().Says(t, "The security group web of security_group/web was not deleted", "vm/20000", "delete it in Proxmox VE")
 	if ports := namesOf(t, lab.Hand, "/cluster/firewall/groups/web", "dport"); !slices.Equal(ports, []string{"80"}) {
 		t.Errorf("the group's rules are for %v", ports)
 	}

@@ -69,7 +69,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		err = j.run(ctx)
 	}
 	if err != nil {
-		framework.AddError(&resp.Diagnostics, "set up the firewall of "+j.scope.String(), err)
+		framework.AddError(&resp.Diagnostics, "create the firewall of "+j.scope.String(), err)
 		j.takeBack(ctx)
 	}
 	if resp.Diagnostics.HasError() {
@@ -104,7 +104,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		findGuest = func(ctx context.Context) error { return j.followGuest(ctx, planned) }
 	}
 	if err := sequence(ctx, findGuest, j.run); err != nil {
-		framework.AddError(&resp.Diagnostics, "change the firewall of "+j.scope.String(), err)
+		framework.AddError(&resp.Diagnostics, "update the firewall of "+j.scope.String(), err)
 		return
 	}
 	planned.ID, planned.Reapply = types.StringValue(planned.identifier(j.scope)), types.BoolNull()
@@ -133,11 +133,11 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	}
 	if gone, stranger := lost(err); gone {
 		if stranger {
-			resp.Diagnostics.AddWarning("The firewall of "+j.scope.String()+" was left alone", err.Error())
+			resp.Diagnostics.AddWarning("The firewall of "+j.scope.String()+" was not reset: another guest has its VMID", err.Error())
 		}
 		return
 	}
-	framework.AddError(&resp.Diagnostics, "take back the firewall of "+j.scope.String(), err)
+	framework.AddError(&resp.Diagnostics, "reset the firewall of "+j.scope.String(), err)
 }
 
 // job prepares a job for a model's firewall, or nil with the reason in the
@@ -206,7 +206,7 @@ func (j *job) takeBack(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), takeBackTime)
 	defer cancel()
 	j.was, j.want = j.want, ruleset{managed: j.want.managed}
-	framework.AddWarning(j.diags, "remove "+j.scope.String()+", which was made a moment ago", j.clear(ctx))
+	framework.AddWarning(j.diags, "remove "+j.scope.String()+", which this apply created", j.clear(ctx))
 }
 
 // clear removes what is the resource's, and the security group if it was made
@@ -242,7 +242,7 @@ func (j *job) clear(ctx context.Context) error {
 		return err
 	}
 	if len(left.Rules) > 0 {
-		j.diags.AddWarning(fmt.Sprintf("The security group %s stays", j.scope.Group), "It holds rules that are not the resource's own.")
+		j.diags.AddWarning(fmt.Sprintf("The security group %s was not deleted: it is not empty", j.scope.Group), "It contains rules that this resource does not manage.")
 		return nil
 	}
 	err = j.change(ctx, func(p proxmox.FirewallPermission) error { return j.client.Firewall.DeleteGroup(ctx, p, j.scope) })

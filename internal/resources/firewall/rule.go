@@ -159,7 +159,7 @@ func checkRule(kind proxmox.FirewallKind, r proxmox.FirewallRule) []problem {
 		return append(found, checkReference(r)...)
 	}
 	if !slices.Contains(policies, r.Action) || r.Type == directionForward && r.Action == "REJECT" {
-		found = append(found, problem{"action", "is ACCEPT, DROP or REJECT; forwarded traffic cannot be rejected"})
+		found = append(found, problem{"action", "must be ACCEPT, DROP or REJECT; forwarded traffic cannot be rejected"})
 	}
 	if r.Macro != "" && !macroForm.MatchString(r.Macro) {
 		found = append(found, problem{"macro", "is not the name of a macro"})
@@ -184,16 +184,16 @@ func checkPlace(kind proxmox.FirewallKind, r proxmox.FirewallRule) []problem {
 		found = append(found, problem{"direction", "forward is for nodes, the cluster and security groups: a guest's traffic is in or out"})
 	}
 	if r.Type == directionGroup && kind == proxmox.FirewallGroup {
-		found = append(found, problem{"direction", "a security group cannot hold another one"})
+		found = append(found, problem{"direction", "cannot be group: a security group cannot contain another one"})
 	}
 	switch {
 	case r.Interface == "":
 	case kind == proxmox.FirewallGroup:
 		found = append(found, problem{"interface", "is not for rules of a security group"})
 	case ofGuest && !proxmox.NetworkSlots.Has(r.Interface):
-		found = append(found, problem{"interface", "is the slot of the guest's network device, such as net0"})
+		found = append(found, problem{"interface", "must be the slot of the guest's network device, such as net0"})
 	case !interfaceForm.MatchString(r.Interface):
-		found = append(found, problem{"interface", "is the name of an interface, such as vmbr0"})
+		found = append(found, problem{"interface", "must be the name of an interface, such as vmbr0"})
 	}
 	return found
 }
@@ -202,7 +202,7 @@ func checkPlace(kind proxmox.FirewallKind, r proxmox.FirewallRule) []problem {
 func checkReference(r proxmox.FirewallRule) []problem {
 	var found []problem
 	if !nameForm.MatchString(r.Action) {
-		found = append(found, problem{"action", "is the name of the security group"})
+		found = append(found, problem{"action", "must be the name of the security group"})
 	}
 	bare := proxmox.FirewallRule{Type: r.Type, Action: r.Action, Enabled: r.Enabled, Interface: r.Interface, Comment: r.Comment}
 	if r != bare {
@@ -218,7 +218,7 @@ func checkReference(r proxmox.FirewallRule) []problem {
 func checkTraffic(r proxmox.FirewallRule) []problem {
 	var found []problem
 	if !protocolForm.MatchString(r.Protocol) {
-		found = append(found, problem{"protocol", "is the name or the number of a protocol, such as tcp"})
+		found = append(found, problem{"protocol", "must be the name or the number of a protocol, such as tcp"})
 	}
 	icmp := slices.Contains(icmpProtocols, r.Protocol)
 	for attribute, ports := range map[string]string{"source_port": r.SourcePort, "destination_port": r.DestinationPort} {
@@ -264,7 +264,7 @@ func checkPorts(list string) string {
 		}
 	}
 	if count > mostPorts {
-		return "holds more than 15 numbers; a range counts as two"
+		return "has more than 15 numbers; a range counts as two"
 	}
 	return ""
 }
@@ -302,7 +302,7 @@ func checkNetwork(item string, alone bool) (version, wrong string) {
 		from, err := netip.ParseAddr(first)
 		to, err2 := netip.ParseAddr(last)
 		if err != nil || err2 != nil || !alone || from.Is4() != to.Is4() || to.Less(from) {
-			return "", fmt.Sprintf("%q is no range of addresses, or not alone", item)
+			return "", fmt.Sprintf("%q is not a valid address range, or is combined with other addresses", item)
 		}
 		return versionOf(from), ""
 	}
@@ -314,7 +314,7 @@ func checkNetwork(item string, alone bool) (version, wrong string) {
 	case err != nil:
 		return "", fmt.Sprintf("%q is neither an address, nor a network, nor a name", item)
 	case network.Masked() != network:
-		return "", fmt.Sprintf("%q has bits set behind its length: the network is %s", item, network.Masked())
+		return "", fmt.Sprintf("%q has host bits set: the network is %s", item, network.Masked())
 	}
 	return versionOf(network.Addr()), ""
 }
@@ -330,7 +330,7 @@ func versionOf(address netip.Addr) string {
 // of the rule's line.
 func checkComment(comment string) string {
 	if comment != strings.TrimSpace(comment) || strings.ContainsAny(comment, "\r\n") {
-		return "is one line, without blanks at its ends"
+		return "must be one line, without leading or trailing whitespace"
 	}
 	return ""
 }

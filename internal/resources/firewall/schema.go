@@ -18,65 +18,67 @@ import (
 // Schema describes the resource.
 func (r *Resource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "The firewall of a guest, of a node, of the cluster, or a security group: options, the ordered rules, IP sets and aliases.\n\n" +
-			"The list of rules is owned whole unless `ownership` says otherwise. A change is made of the fewest calls, in an order in which at no moment traffic is " +
-			"allowed that neither the old nor the new list allows: what allows less comes first, what allows more comes last, and in between rules are added from the " +
-			"first to the last and taken away from the last to the first. The firewall is switched on after all else, and off before. A change that somebody else " +
-			"makes meanwhile is noticed by PVE's digest, and looked at anew.\n\n" +
-			"A guest's firewall is only changed where the guest carries this provider's marker. What is not configured is left alone: options, sets and aliases of other names, " +
-			"and the rules where `rules` is not given at all. When the guest is replaced, the same apply writes the firewall of the new one.\n\n" +
-			"PVE stores a firewall in a file of at most 1 MiB, the cluster's together with all security groups. A resource that cannot fit is refused in the plan.",
+		MarkdownDescription: "Manages the firewall of a guest, a node or the cluster, or a security group: options, ordered rules, IP sets and aliases.\n\n" +
+			"The resource manages the whole list of rules, unless `ownership` is `tagged`. It applies a change with the fewest calls, in an order that never " +
+			"allows traffic which neither the old nor the new list allows: restrictions first and relaxations last; in between, it adds rules from first to last " +
+			"and removes them from last to first. The firewall is enabled last and disabled first. If somebody else changes it at the same time, the provider " +
+			"notices that by Proxmox VE's digest, reads it again and continues.\n\n" +
+			"A guest's firewall is changed only if the guest has this provider's marker. What is not configured is left unchanged: options, other IP sets and " +
+			"aliases, and the rules if `rules` is omitted. When the guest is replaced, the same apply writes the firewall of the new one.\n\n" +
+			"Proxmox VE stores a firewall in a file of at most 1 MiB, the cluster's together with all security groups. The plan rejects a resource that cannot fit.",
 		Attributes: map[string]schema.Attribute{
-			"id":      computed.String("What the firewall belongs to, such as `vm/20001`, `node/pve1`, `cluster` or `security_group/web`, with `:tag` behind it where only tagged rules are owned. It is what an import takes."),
+			"id":      computed.String("The firewall's scope and import id, such as `vm/20001`, `node/pve1`, `cluster` or `security_group/web`, followed by `:tag` if only tagged rules are managed."),
 			"scope":   scopeAttribute(),
 			"reapply": framework.ReapplyAttribute(),
 			"foreign": schema.BoolAttribute{
-				Optional:            true,
-				MarkdownDescription: "Must be `true` for the firewall of a node, of the cluster, or for a security group, which belong to no guest that was made here.",
+				Optional: true,
+				MarkdownDescription: "Must be `true` for the firewall of a node or the cluster, and for a security group. It confirms that the resource changes something that belongs to " +
+					"none of the provider's guests.",
 			},
 			"ownership": schema.StringAttribute{
 				Optional: true, Computed: true,
 				Validators: []validator.String{stringvalidator.OneOf(ownsAll, ownsTagged)},
-				MarkdownDescription: "`exclusive` (the default) owns the whole list of rules: others are removed. `tagged` owns only the rules whose comment ends with the `tag`, " +
-					"and leaves others and their order alone.",
+				MarkdownDescription: "`exclusive` manages the whole list of rules and removes all others. `tagged` manages only the rules whose comment ends with the `tag`, and leaves the " +
+					"others and their order unchanged. Defaults to `exclusive`.",
 			},
 			"tag": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{nameLike("a tag")},
-				MarkdownDescription: "What marks the rules of a `tagged` list, as `[terraform:tag]` at the end of their comments. Choose another one for each resource that shares a list.",
+				MarkdownDescription: "The tag that marks this resource's rules with `ownership = \"tagged\"`, appended to their comments as `[terraform:tag]`. Each resource that shares a " +
+					"list needs its own. Changing this forces replacement.",
 			},
 			"comment": schema.StringAttribute{
 				Optional: true, Computed: true, MarkdownDescription: "The comment of a security group.",
 			},
 			"options": schema.SingleNestedAttribute{
 				Optional: true, Computed: true, Attributes: optionAttributes(),
-				MarkdownDescription: "The options. One that is not configured is left as it is; one that no longer is returns to PVE's default.",
+				MarkdownDescription: "The firewall's options. An option that was never configured is left unchanged. Removing one from the configuration resets it to Proxmox VE's default.",
 			},
 			"rules": schema.ListNestedAttribute{
 				Optional: true, Computed: true, NestedObject: schema.NestedAttributeObject{Attributes: ruleAttributes()},
-				MarkdownDescription: "The rules; the first that matches decides. Left out, rules are left alone; an empty list means none.",
+				MarkdownDescription: "The rules, in order: the first that matches applies. If omitted, existing rules are left unchanged. An empty list removes them.",
 			},
 			"ip_sets": schema.MapAttribute{
 				Optional: true, Computed: true, ElementType: membersType,
-				MarkdownDescription: "IP sets by name, in lower case: addresses, networks or aliases, an exception with `!` before it. Rules name a set with `+` before it.",
+				MarkdownDescription: "IP sets by their lower-case name. Members are addresses, networks or aliases; the prefix `!` excludes one. Rules refer to a set as `+name`.",
 			},
 			"aliases": schema.MapAttribute{
 				Optional: true, Computed: true, ElementType: types.StringType,
-				MarkdownDescription: "Addresses or networks by name, for rules and sets.",
+				MarkdownDescription: "Aliases by name: an address or a network that rules and IP sets can refer to.",
 			},
 			"comments": schema.MapAttribute{
 				Optional: true, Computed: true, ElementType: types.StringType,
-				MarkdownDescription: "Comments, by what they are on: an alias (`office`), an IP set (`+admins`) or a member of one (`+admins/10.0.9.0/24`). " +
-					"One that is not configured is left as it is; one that no longer is, is removed.",
+				MarkdownDescription: "Comments, keyed by alias (`office`), IP set (`+admins`) or member of a set (`+admins/10.0.9.0/24`). A comment that was never configured is left " +
+					"unchanged. Removing one from the configuration deletes it.",
 			},
 			"spoof_protection": schema.MapAttribute{
 				Optional: true, Computed: true, ElementType: membersType,
-				MarkdownDescription: "The addresses that a guest may send from, by network device (`net0`): everything else, and frames with another MAC address than the device's own, is dropped. " +
-					"It is PVE's set `ipfilter-net0` with its MAC filter.",
+				MarkdownDescription: "The source addresses that a guest may use, by network device (`net0`). Packets from other addresses, and frames with another MAC address than the " +
+					"device's, are dropped. This manages Proxmox VE's IP set `ipfilter-net0` and relies on its MAC filter.",
 			},
 			"accept_lockout_risk": schema.BoolAttribute{
 				Optional: true,
-				MarkdownDescription: "Switches the cluster's firewall on even where no rule is seen to keep the API (port 8006) and SSH reachable from where the provider runs. " +
-					"Then PVE's own exceptions for the nodes' local network and its set `management` have to.",
+				MarkdownDescription: "Whether to enable the cluster's firewall even if no rule is known to keep the API (port 8006) and SSH reachable from where the provider runs. Access " +
+					"then depends on Proxmox VE's built-in exceptions for the nodes' local network and the IP set `management`.",
 			},
 		},
 	}
@@ -85,7 +87,7 @@ func (r *Resource) Schema(_ context.Context, _ resource.SchemaRequest, resp *res
 func scopeAttribute() schema.Attribute {
 	return schema.SingleNestedAttribute{
 		Required:            true,
-		MarkdownDescription: "What the firewall belongs to: exactly one of these. Changing this forces replacement.",
+		MarkdownDescription: "What the firewall belongs to. Set exactly one attribute. Changing this forces replacement.",
 		Attributes: map[string]schema.Attribute{
 			"vm": schema.Int64Attribute{
 				Optional: true, Validators: []validator.Int64{framework.VMID()}, MarkdownDescription: "The id of a virtual machine.",
@@ -101,7 +103,7 @@ func scopeAttribute() schema.Attribute {
 			},
 			"security_group": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{stringvalidator.LengthAtMost(longestGroup), nameLike("a security group's name")},
-				MarkdownDescription: "The name of a security group, in lower case: rules for others to use. It is made where there is none.",
+				MarkdownDescription: "The name of a security group, in lower case: a list of rules that other firewalls can use. It is created if it does not exist.",
 			},
 		},
 	}
@@ -166,24 +168,24 @@ func ruleAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"direction": schema.StringAttribute{
 			Required: true, Validators: []validator.String{stringvalidator.OneOf(directionIn, "out", directionForward, directionGroup)},
-			MarkdownDescription: "`in`, `out`, `forward`, or `group` for a rule that stands for a security group.",
+			MarkdownDescription: "`in`, `out`, `forward`, or `group` to insert the rules of a security group.",
 		},
 		"action": schema.StringAttribute{
-			Required: true, MarkdownDescription: "`ACCEPT`, `DROP` or `REJECT`; the security group's name where the direction is `group`.",
+			Required: true, MarkdownDescription: "`ACCEPT`, `DROP` or `REJECT`, or the security group's name if `direction` is `group`.",
 		},
 		"enabled": schema.BoolAttribute{
 			Optional: true, Computed: true,
-			MarkdownDescription: "Whether the rule does anything; `true` unless set.",
+			MarkdownDescription: "Whether the rule is enabled. Defaults to `true`.",
 		},
-		"macro":            text("A name for protocol and ports, such as `HTTPS`, of those that the node knows."),
+		"macro":            text("One of Proxmox VE's predefined sets of protocols and ports, such as `HTTPS`."),
 		"protocol":         text("The protocol, such as `tcp`, `udp`, `icmp` or `icmpv6`."),
-		"source_port":      text("The sender's ports: numbers, ranges such as `8000:8080`, or names of services, with commas between them."),
-		"destination_port": text("The receiver's ports, in the same form."),
+		"source_port":      text("The source ports: numbers, ranges such as `8000:8080`, or service names, separated by commas."),
+		"destination_port": text("The destination ports, in the same form as `source_port`."),
 		"icmp_type":        text("The type of ICMP message, such as `echo-request`."),
-		"source":           text("The sender: addresses or networks with commas between them, a range, an alias, or `+` and the name of an IP set."),
-		"destination":      text("The receiver, in the same form."),
-		"interface":        text("The interface: of a guest the network device's slot, such as `net0`."),
-		"log_level":        text("How traffic that matches is logged.", stringvalidator.OneOf(logLevels...)),
-		"comment":          text(fmt.Sprintf("A comment of one line. Where the ownership is `%s`, the tag follows it.", ownsTagged)),
+		"source":           text("The source: addresses or networks separated by commas, an address range, an alias, or an IP set as `+name`."),
+		"destination":      text("The destination, in the same form as `source`."),
+		"interface":        text("The interface that the rule applies to. For a guest, the slot of its network device, such as `net0`."),
+		"log_level":        text("The log level for matching traffic.", stringvalidator.OneOf(logLevels...)),
+		"comment":          text(fmt.Sprintf("A one-line comment. With `%s` ownership, the tag is appended to it.", ownsTagged)),
 	}
 }

@@ -30,7 +30,7 @@ func (r *Resource) ValidateConfig(ctx context.Context, req resource.ValidateConf
 	}
 	v.kind, _ = config.kind(ctx, v.diags)
 	if v.kind == "" {
-		v.refuse(path.Root("scope"), "names exactly one of vm, container, node, cluster (true) and security_group")
+		v.refuse(path.Root("scope"), "must set exactly one of vm, container, node, cluster (true) and security_group")
 		return
 	}
 	v.ownership()
@@ -58,7 +58,7 @@ func (v *validation) ofGuest() bool { return proxmox.FirewallScope{Kind: v.kind}
 func (v *validation) ownership() {
 	m := v.model
 	if !v.ofGuest() && !m.Foreign.IsUnknown() && !m.Foreign.ValueBool() {
-		v.refuse(path.Root("foreign"), "must be true: this firewall belongs to no guest that was made here")
+		v.refuse(path.Root("foreign"), "must be true: this firewall belongs to none of the provider's guests")
 	}
 	tagged := m.Ownership.ValueString() == ownsTagged
 	switch {
@@ -86,7 +86,7 @@ func (v *validation) options() {
 		v.refuse(path.Root("options").AtName(o.name), "is for "+o.places())
 	}
 	if limit, _ := optionValue(v.model, "log_rate_limit").(types.String); limit.ValueString() != "" && !rateLimitForm.MatchString(limit.ValueString()) {
-		v.refuse(path.Root("options").AtName("log_rate_limit"), `is written as "enable=1,rate=2/second,burst=5"`)
+		v.refuse(path.Root("options").AtName("log_rate_limit"), "must be written as \"enable=1,rate=2/second,burst=5\"")
 	}
 	if len(v.model.Spoofing.Elements()) > 0 && optionValue(v.model, "mac_filter").Equal(types.BoolValue(false)) {
 		v.refuse(path.Root("spoof_protection"), "needs the MAC filter, which options.mac_filter turns off")
@@ -133,7 +133,7 @@ func (v *validation) names() {
 			v.refuse(at, "is not a set's name: lower-case letters, digits, hyphens and underscores, beginning with a letter")
 		}
 		if nic, ok := strings.CutPrefix(name, filterSet); ok && proxmox.NetworkSlots.Has(nic) {
-			v.refuse(at, "is what spoof_protection makes: configure it there")
+			v.refuse(at, "is managed by spoof_protection: configure it there")
 		}
 		v.members(at, value)
 	}
@@ -151,7 +151,7 @@ func (v *validation) names() {
 			v.refuse(at, "is not an alias's name: letters, digits, hyphens and underscores, beginning with a letter")
 		}
 		if folded := strings.ToLower(name); seen[folded] {
-			v.refuse(path.Root("aliases"), fmt.Sprintf("holds %q in another case too, which is the same name to PVE", name))
+			v.refuse(path.Root("aliases"), fmt.Sprintf("contains %q in another case too, which is the same name to PVE", name))
 		} else {
 			seen[folded] = true
 		}
@@ -169,7 +169,7 @@ func (v *validation) members(at path.Path, value attr.Value) {
 			v.address(at, address)
 		}
 		if other, known := seen[plainNetwork(address)]; known && other != except {
-			v.refuse(at, fmt.Sprintf("holds %s both as a member and as an exception", address))
+			v.refuse(at, fmt.Sprintf("contains %s both as a member and as an exception", address))
 		}
 		seen[plainNetwork(address)] = except
 	}
@@ -183,10 +183,10 @@ func (v *validation) address(at path.Path, text string) {
 	network, err := netip.ParsePrefix(text)
 	switch {
 	case err != nil:
-		v.refuse(at, fmt.Sprintf("holds %q, which is neither an address nor a network", text))
+		v.refuse(at, fmt.Sprintf("contains %q, which is neither an address nor a network", text))
 	case network.Bits() == 0:
-		v.refuse(at, "holds a network of all addresses, which PVE does not take: leave the restriction out instead")
+		v.refuse(at, "contains a network of all addresses, which PVE rejects: omit the restriction instead")
 	case network.Masked() != network:
-		v.refuse(at, fmt.Sprintf("holds %q, which PVE keeps as %s", text, network.Masked()))
+		v.refuse(at, fmt.Sprintf("contains %q, which PVE stores as %s", text, network.Masked()))
 	}
 }

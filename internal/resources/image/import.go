@@ -33,7 +33,7 @@ func splitVolume(volid string) (proxmox.File, error) {
 	storage, file, err := codec.SplitVolID(volid)
 	content, name, _ := strings.Cut(file, "/")
 	if _, known := endings[content]; err != nil || !known {
-		err = errors.New("it is no ISO image, container template or disk image for import: give the volume id, such as local:iso/debian.iso, or node/volume id")
+		err = errors.New("it is not an ISO image, container template or disk image for import: give the volume id, such as local:iso/debian.iso, or node/volume id")
 	}
 	return proxmox.File{Storage: storage, Content: content, Name: name}, err
 }

@@ -33,19 +33,19 @@ type filter struct {
 // ListResourceConfigSchema describes what can be asked for.
 func (l *listResource) ListResourceConfigSchema(_ context.Context, _ tflist.ListResourceSchemaRequest, resp *tflist.ListResourceSchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Disk images for import, ISO images and container templates; one on a storage that nodes share is listed once. " +
-			"Nothing marks a file as this provider's, so that all are listed but seeds: import those that are yours. " +
-			"What cannot be read, as on a node that is offline, is named in a warning.",
+		MarkdownDescription: "Lists disk images for import, ISO images and container templates.\n\n" +
+			"A file on a shared storage is listed once. Files have no ownership marker, so all are listed except seeds: import only your own. A warning names what " +
+			"cannot be read, such as an offline node.",
 		Attributes: map[string]schema.Attribute{
 			"node": schema.StringAttribute{
-				Optional: true, Validators: []validator.String{framework.NodeName()}, MarkdownDescription: "Only files that this node sees.",
+				Optional: true, Validators: []validator.String{framework.NodeName()}, MarkdownDescription: "Only files that are available on this node.",
 			},
 			"storage": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{framework.StorageName()}, MarkdownDescription: "Only files on this storage.",
 			},
 			"content": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{stringvalidator.OneOf("import", "iso", "vztmpl")},
-				MarkdownDescription: "Only files of this content: `import`, `iso` or `vztmpl`.",
+				MarkdownDescription: "Only files of this content type: `import`, `iso` or `vztmpl`.",
 			},
 		},
 	}

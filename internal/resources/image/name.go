@@ -34,7 +34,7 @@ func (d *draft) planName(ctx context.Context) {
 		d.plan.FileName = d.state.FileName
 	}
 	if d.creates && !d.config.hasSource() {
-		d.diags.AddError("No source is configured", "Say where the file comes from: set url, source_file or appliance. To manage one that is there already, import it.")
+		d.diags.AddError("No source is configured", "Set url, source_file or appliance. To manage a file that is already on the storage, import it.")
 		return
 	}
 	if d.checkCompression() {
@@ -112,21 +112,21 @@ func (d *draft) checkName() {
 	switch {
 	case name.IsUnknown() || content.IsUnknown():
 	case !d.config.Appliance.IsNull() && (content.ValueString() != "vztmpl" || !d.config.FileName.IsNull() && !d.config.FileName.Equal(d.config.Appliance)):
-		d.diags.AddAttributeError(path.Root("appliance"), "An appliance is a container template with a name of its own",
-			"Set content to vztmpl, and leave file_name out.")
+		d.diags.AddAttributeError(path.Root("appliance"), "Invalid content or file_name for an appliance",
+			"An appliance is a container template with a fixed name: set content to vztmpl, and omit file_name.")
 	case !nameForm.MatchString(name.ValueString()):
-		d.diags.AddAttributeError(path.Root("file_name"), fmt.Sprintf("%q is no name for a file", name.ValueString()),
-			"It is the name of the source. Set file_name to one of letters, digits, underscores, dots and hyphens.")
+		d.diags.AddAttributeError(path.Root("file_name"), fmt.Sprintf("%q is not a valid file name", name.ValueString()),
+			"It was derived from the source. Set file_name to a name of letters, digits, underscores, dots and hyphens.")
 	case !endings[content.ValueString()].form.MatchString(name.ValueString()):
 		detail := "Files of the content " + content.ValueString() + " end in " + endings[content.ValueString()].are + "."
 		switch packed := packedEnding.FindStringSubmatch(name.ValueString()); {
 		case packed != nil && content.ValueString() != "vztmpl":
 			detail += fmt.Sprintf(" To unpack it, set compression = %q, and leave that extension out of file_name.", packed[1])
 		case content.ValueString() == "import":
-			detail += " A cloud image that is called .img is a qcow2 in most cases (`qemu-img info` tells): set file_name to the name with .qcow2."
+			detail += " A cloud image that ends in .img is usually a qcow2 (check with `qemu-img info`): set file_name to the name with .qcow2."
 		default:
 			detail += " Set file_name."
 		}
-		d.diags.AddAttributeError(path.Root("file_name"), fmt.Sprintf("%s is no name for the content %s", name.ValueString(), content.ValueString()), detail)
+		d.diags.AddAttributeError(path.Root("file_name"), fmt.Sprintf("%s is not a valid file name for the content %s", name.ValueString(), content.ValueString()), detail)
 	}
 }

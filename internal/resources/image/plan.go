@@ -123,7 +123,7 @@ func (d *draft) checkLocal(ctx context.Context) {
 	case errors.Is(err, fs.ErrNotExist):
 		d.warnMissing()
 	case err != nil:
-		d.diags.AddAttributeError(path.Root("source_file"), "The file cannot be read", err.Error())
+		d.diags.AddAttributeError(path.Root("source_file"), "Cannot read source_file", err.Error())
 	}
 }
 
@@ -191,7 +191,7 @@ func (d *draft) compareLocal() {
 		return
 	}
 	if err != nil {
-		d.diags.AddAttributeWarning(path.Root("source_file"), "The file cannot be compared with its source", err.Error()+". It is taken for unchanged.")
+		d.diags.AddAttributeWarning(path.Root("source_file"), "The file cannot be compared with its source", err.Error()+". It is treated as unchanged.")
 		return
 	}
 	if !d.config.Compression.IsNull() { // The state has digest and size of the unpacked file.
@@ -240,7 +240,7 @@ func (r *Resource) check(ctx context.Context, d *draft) {
 	if _, ok := framework.FindStorage(ctx, client, storages, node, storage, content, path.Root("storage"), d.diags); !ok {
 		return
 	}
-	use := framework.Use{Capability: d.config.capability(), Action: "keep files on " + storage, Scope: privileges.Scope{"storage": {storage}, "node": {node}}}
+	use := framework.Use{Capability: d.config.capability(), Action: "store files on " + storage, Scope: privileges.Scope{"storage": {storage}, "node": {node}}}
 	if !use.Check(ctx, client, d.diags) || d.plan.FileName.IsUnknown() {
 		return
 	}
@@ -285,7 +285,7 @@ func (r *Resource) checkVersion(ctx context.Context, d *draft) {
 	version, err := r.Data.Client.Cluster.Version(ctx)
 	framework.AddError(d.diags, "read the version of Proxmox VE", err)
 	if err == nil && !version.AtLeast(9, 1) {
-		d.diags.AddAttributeError(path.Root("file_name"), "Proxmox VE 9.1 is the first to take container templates that are not packed",
+		d.diags.AddAttributeError(path.Root("file_name"), "Uncompressed container templates require Proxmox VE 9.1",
 			"The cluster has "+version.String()+". Give one that ends in .tar.gz, .tar.xz, .tar.zst or .tar.bz2.")
 	}
 }
@@ -308,9 +308,9 @@ func (r *Resource) checkAppliance(ctx context.Context, d *draft) {
 			others = append(others, each)
 		}
 	}
-	detail := "`pveam update` on the node renews the list, `pveam available` shows it. An older version leaves it when there is a newer one."
+	detail := "Run `pveam update` on the node to refresh the list, and `pveam available` to show it. A new version replaces the older one in the list."
 	if len(others) > 0 {
 		detail = "It has " + strings.Join(others, ", ") + ". " + detail
 	}
-	d.diags.AddAttributeError(path.Root("appliance"), "The list of node "+d.plan.Node.ValueString()+" has no "+name, detail)
+	d.diags.AddAttributeError(path.Root("appliance"), "The appliance list of node "+d.plan.Node.ValueString()+" has no "+name, detail)
 }

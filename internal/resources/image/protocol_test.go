@@ -213,7 +213,7 @@ func TestWrongSource(t *testing.T) {
 	config := iso(protocol.Object{"url": server + "/a.iso"})
 	apply(t, image, config)
 	config["checksum"] = sha256of("two")
-	image.Apply(t, config).Single(t, "local:iso/a.iso is another file than the configured one", "-replace")
+	image.Apply(t, config).Single(t, "local:iso/a.iso differs from the configured source", "-replace")
 	wantFiles(t, lab, "iso/a", "local:iso/a.iso")
 	if image.State["checksum"] != nil {
 		t.Errorf("it is taken for right: %v", image.State)
@@ -235,9 +235,9 @@ func TestRefusedPlans(t *testing.T) {
 		"a bare checksum":               {iso(protocol.Object{"url": url, "checksum": strings.Repeat("0", 64)}), "an algorithm and its checksum"},
 		"a short checksum":              {iso(protocol.Object{"url": url, "checksum": "sha512:" + strings.Repeat("0", 64)}), "an algorithm and its checksum"},
 		"a checksum without a URL":      {iso(protocol.Object{"source_file": "a.iso", "checksum": "md5:" + strings.Repeat("0", 32)}), "url"},
-		"a name for another content":    {iso(protocol.Object{"url": url, "file_name": "a.qcow2"}), "a.qcow2 is no name for the content iso"},
-		"an image that is called .img":  {protocol.Object{"storage": "local", "content": "import", "url": "https://x/a.img"}, "a.img is no name for the content import"},
-		"a name that PVE would change":  {iso(protocol.Object{"url": "https://x/a%20b.iso"}), `"a b.iso" is no name for a file`},
+		"a name for another content":    {iso(protocol.Object{"url": url, "file_name": "a.qcow2"}), "a.qcow2 is not a valid file name for the content iso"},
+		"an image that is called .img":  {protocol.Object{"storage": "local", "content": "import", "url": "https://x/a.img"}, "a.img is not a valid file name for the content import"},
+		"a name that PVE would change":  {iso(protocol.Object{"url": "https://x/a%20b.iso"}), `"a b.iso" is not a valid file name`},
 		"packed, and no ISO image":      {protocol.Object{"storage": "local", "content": "vztmpl", "url": "https://x/a.tar", "compression": "gz"}, "stay compressed"},
 		"no such node":                  {iso(protocol.Object{"url": url, "node": "pve9"}), "There is no node pve9"},
 		"no such storage":               {iso(protocol.Object{"url": url, "storage": "nowhere"}), `There is no storage "nowhere"`},
@@ -245,7 +245,7 @@ func TestRefusedPlans(t *testing.T) {
 		"no such appliance":             {protocol.Object{"storage": "local", "content": "vztmpl", "appliance": "alpine-3.22-default_2020_amd64.tar.xz"}, "has no alpine-3.22-default_2020"},
 		"an appliance as an ISO image":  {iso(protocol.Object{"appliance": "a.tar.xz"}), "An appliance is a container template"},
 		"a file that is there":          {iso(protocol.Object{"url": "https://x/debian-13.1.0-amd64-netinst.iso"}), "terraform import <address> pve1/local:iso/debian-13.1.0-amd64-netinst.iso"},
-		"a directory as the local file": {iso(protocol.Object{"source_file": t.TempDir(), "file_name": "a.iso"}), "cannot be read"},
+		"a directory as the local file": {iso(protocol.Object{"source_file": t.TempDir(), "file_name": "a.iso"}), "is not a regular file"},
 	} {
 		plan, diagnostics := lab.Manage(t, kind).Plan(t, test.config)
 		if plan != nil || !strings.Contains(diagnostics.String(), test.says) {
@@ -261,7 +261,7 @@ func TestRefusedPlans(t *testing.T) {
 func TestLimitsOfProxmoxVE8(t *testing.T) {
 	t.Parallel()
 	config := protocol.Object{"storage": "local", "content": "vztmpl", "url": "https://images.example.com/a.tar", "node": "pve1"}
-	for version, says := range map[string]string{"9.2": "", "8.4": "Proxmox VE 9.1 is the first"} {
+	for version, says := range map[string]string{"9.2": "", "8.4": "require Proxmox VE 9.1"} {
 		lab := protocol.NewLabOf(t, pvelab.Options{Version: version, Speed: 100}, provider.New("test")(), "full", nil)
 		if _, diagnostics := lab.Manage(t, kind).Plan(t, config); (len(diagnostics) == 0) != (says == "") || !strings.Contains(diagnostics.String(), says) {
 			t.Errorf("%s: %s", version, diagnostics)
@@ -281,7 +281,7 @@ func TestLoadFails(t *testing.T) {
 		says   []string
 	}{
 		"not there":        {iso(protocol.Object{"url": server + "/b.iso"}), []string{"load local:iso/b.iso", "404 Not Found"}},
-		"another checksum": {iso(protocol.Object{"url": server + "/a.iso", "checksum": sha256of("two")}), []string{"is not what checksum says"}},
+		"another checksum": {iso(protocol.Object{"url": server + "/a.iso", "checksum": sha256of("two")}), []string{"Cannot create the image: checksum mismatch"}},
 		"no image":         {protocol.Object{"storage": "local", "content": "import", "url": server + "/a.iso", "file_name": "b.qcow2"}, []string{"failed to verify file"}},
 	} {
 		image := lab.Manage(t, kind)
@@ -315,11 +315,11 @@ func TestFileOfSomebodyElse(t *testing.T) {
 	lab.Clock().Skew(time.Minute) // PVE tells seconds.
 	protocol.Must(t, lab.Hand.UploadImage(t.Context(), "pve1", "local:iso/b.iso", []byte("two")))
 	lab.NextRun(t)
-	image.Refresh(t).Single(t, "local:iso/b.iso was changed by somebody else")
+	image.Refresh(t).Single(t, "local:iso/b.iso was changed outside Terraform")
 	if plan, _ := image.Plan(t, config); plan == nil || !plan.Empty() {
 		t.Error("something is planned with it")
 	}
-	image.Apply(t, nil).Single(t, "somebody has put another file there")
+	image.Apply(t, nil).Single(t, "the file was replaced outside Terraform")
 	wantFiles(t, lab, "iso/b", "local:iso/b.iso")
 	protocol.Must(t, lab.Hand.DeleteImage(t.Context(), "pve1", "local:iso/b.iso"))
 	lab.NextRun(t)
@@ -438,9 +438,9 @@ func TestImportOfAnImage(t *testing.T) {
 	}
 	found, _ := lab.Import(t, kind, "pve2/local:iso/a.iso", nil)
 	config["checksum"] = sha256of("two")
-	found.Apply(t, config).Single(t, "is another file than the configured one")
+	found.Apply(t, config).Single(t, "differs from the configured source")
 	for id, says := range map[string]string{
-		"local:snippets/user.yaml": "it is no ISO image", "local-lvm:vm-100-disk-0": "it is no ISO image", "local:iso/b.iso": "there is no such image on pve1, pve2, pve3",
+		"local:snippets/user.yaml": "it is not an ISO image", "local-lvm:vm-100-disk-0": "it is no ISO image", "local:iso/b.iso": "there is no such image on pve1, pve2, pve3",
 	} {
 		_, diagnostics := lab.Import(t, kind, id, nil)
 		diagnostics.Single(t, "import", says)

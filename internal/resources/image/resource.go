@@ -75,7 +75,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		err = fmt.Errorf("storage %q of node %s does not list it", file.Storage, file.Node)
 	}
 	if err != nil {
-		framework.AddWarning(&resp.Diagnostics, "see the size of "+file.VolID()+", which the next refresh tells", err)
+		framework.AddWarning(&resp.Diagnostics, "read the size of "+file.VolID()+", which the next refresh reports", err)
 		plan.SizeBytes, plan.CreatedAt = types.Int64Null(), types.StringNull()
 		framework.SetPrivate(ctx, resp.Private, privateTask, by, &resp.Diagnostics)
 	} else {
@@ -102,11 +102,11 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	found, there, err := client.View.File(ctx, state.Node.ValueString(), volid)
 	switch {
 	case apierrors.IsUnavailable(err), apierrors.IsNoStorage(err) && !apierrors.IsNotFound(err):
-		framework.AddWarning(&resp.Diagnostics, "look at "+volid+"; its last known state is kept", err)
+		framework.AddWarning(&resp.Diagnostics, "read "+volid+"; its last known state is kept", err)
 	case err != nil && !apierrors.IsNotFound(err):
-		framework.AddError(&resp.Diagnostics, "look at "+volid, err)
+		framework.AddError(&resp.Diagnostics, "read "+volid, err)
 	case !there:
-		resp.Diagnostics.AddWarning(volid+" is gone", "The next apply loads it again.")
+		resp.Diagnostics.AddWarning(volid+" is gone", "The next apply downloads or uploads it again.")
 		resp.State.RemoveResource(ctx)
 	case !state.isSeen():
 		by, _ := framework.GetPrivate[codec.UPID](ctx, req.Private, privateTask, &resp.Diagnostics)
@@ -116,7 +116,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		state.see(found)
 		resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 	case !state.written().Same(found):
-		resp.Diagnostics.AddWarning(volid+" was changed by somebody else", (&proxmox.OtherFileError{Meant: state.written(), Found: found}).Error()+". "+otherFile)
+		resp.Diagnostics.AddWarning(volid+" was changed outside Terraform", (&proxmox.OtherFileError{Meant: state.written(), Found: found}).Error()+". "+otherFile)
 	}
 }
 
@@ -128,17 +128,17 @@ func isLoaded(ctx context.Context, client *proxmox.Client, by codec.UPID, file p
 		is, err = client.Storage.IsMadeBy(ctx, by, file, found)
 	}
 	if err != nil {
-		framework.AddWarning(diags, "find out whether "+file.VolID()+" is the file that was loaded", err)
+		framework.AddWarning(diags, "find out whether "+file.VolID()+" is the file that this resource created", err)
 	} else if !is {
-		diags.AddWarning("Nothing proves that "+file.VolID()+" is the file that was loaded",
-			fmt.Sprintf("It could not be listed then. What is there now has %d bytes and was written at %s, not by the task that loaded it. ", int64(found.Size), found.Written())+otherFile)
+		diags.AddWarning("Cannot verify that "+file.VolID()+" is the file that this resource created",
+			fmt.Sprintf("It could not be listed after its creation. The current file has %d bytes and was written at %s, not by the task that downloaded or uploaded it. ", int64(found.Size), found.Written())+otherFile)
 	}
 	return is
 }
 
 // otherFile says what can be done where another file has taken the place of ours.
-const otherFile = "It is not touched. To go on with the file as it is, take the resource out of the state (`terraform state rm`) and import it; " +
-	"to have it loaded again, delete the file in Proxmox VE."
+const otherFile = "The file is left unchanged. To keep it, remove the resource from the state (`terraform state rm`) and import it. To download or upload it again, " +
+	"delete the file in Proxmox VE."
 
 // Update has PVE compare the file with a source that is new to it. Nothing else changes.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
@@ -153,8 +153,8 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	if verifies(state, plan) {
 		err := client.Storage.Verify(ctx, plan.file(), plan.source(ctx, localFile{}))
 		if apierrors.IsFileTaken(err) {
-			resp.Diagnostics.AddError(plan.VolumeID.ValueString()+" is another file than the configured one",
-				err.Error()+".\n\nNothing was changed. `terraform apply -replace=…` with the address of this resource puts the configured one in its place.")
+			resp.Diagnostics.AddError(plan.VolumeID.ValueString()+" differs from the configured source",
+				err.Error()+".\n\nNothing was changed. To replace it with the configured file, run `terraform apply -replace=…` with the address of this resource.")
 			return
 		}
 		framework.AddError(&resp.Diagnostics, "compare "+plan.VolumeID.ValueString()+" with its source", err)
@@ -187,8 +187,8 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		_, there, err := client.Storage.Volume(ctx, node, file.VolID)
 		framework.AddError(&resp.Diagnostics, action, err)
 		if there {
-			resp.Diagnostics.AddError("Cannot "+action+": nothing proves that it is the file that was loaded",
-				"It could not be listed then. `terraform apply -refresh-only` looks for the proof. "+otherFile)
+			resp.Diagnostics.AddError("Cannot "+action+": cannot verify that this resource created the file",
+				"It could not be listed after its creation. `terraform apply -refresh-only` tries to verify it. "+otherFile)
 		}
 		return
 	}
@@ -198,7 +198,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	err := client.Storage.DeleteFile(ctx, node, file)
 	var other *proxmox.OtherFileError
 	if errors.As(err, &other) {
-		resp.Diagnostics.AddError("Cannot "+action+": somebody has put another file there", other.Error()+". "+otherFile)
+		resp.Diagnostics.AddError("Cannot "+action+": the file was replaced outside Terraform", other.Error()+". "+otherFile)
 		return
 	}
 	framework.AddError(&resp.Diagnostics, action, err)
@@ -222,8 +222,7 @@ func isUsed(ctx context.Context, client *proxmox.Client, node, volid string, dia
 	for i, user := range users {
 		names[i] = user.String()
 	}
-	diags.AddError(volid+" is in use", "These VMs hold it: "+strings.Join(names, "; ")+". Take it out of their drives, and apply again. "+
-		"One that is to be replaced gives way without that if the new one has another file_name, and lifecycle has create_before_destroy.")
+	diags.AddError(volid+" is in use", "These VMs have it in a drive: "+strings.Join(names, "; ")+". Eject it, and apply again. To replace the image without that, give the new one another file_name, and set create_before_destroy in lifecycle.")
 	return true
 }
 
@@ -234,8 +233,8 @@ func addLoadError(diags *diag.Diagnostics, file proxmox.File, err error) {
 	case errors.As(err, &exists):
 		addExists(diags, exists)
 	case apierrors.IsWrongChecksum(err):
-		diags.AddAttributeError(path.Root("checksum"), "What was loaded is not what checksum says",
-			err.Error()+".\n\nNothing is kept of it. Look whether there is a new version at the URL, and take its checksum from whom you trust.")
+		diags.AddAttributeError(path.Root("checksum"), "Cannot create the image: checksum mismatch",
+			err.Error()+".\n\nThe file was discarded. Check whether the URL has a new version, and get its checksum from a source that you trust.")
 	default:
 		framework.AddError(diags, "load "+file.VolID(), err)
 	}
@@ -248,8 +247,6 @@ func addExists(diags *diag.Diagnostics, exists *proxmox.FileExistsError) {
 		found = fmt.Sprintf("It has %d bytes and was written at %s. ", int64(exists.Found.Size), exists.Found.Written())
 	}
 	diags.AddAttributeError(path.Root("file_name"), fmt.Sprintf("%s exists already on node %s", file.VolID(), file.Node),
-		found+"What exists is never replaced or taken over.\n\n"+
-			"Where it is the one that is wanted, for instance since a run that loaded it was killed, import it with the address of this resource:\n"+
-			"  terraform import <address> "+file.Node+"/"+file.VolID()+"\n"+
-			"Otherwise choose another file_name. With create_before_destroy, one that replaces another needs a name of its own.")
+		found+"An existing file is never overwritten or adopted.\n\n"+
+			"If it is the right file, for instance from an interrupted apply, import it with the address of this resource:\n  terraform import <address> "+file.Node+"/"+file.VolID()+"\nOtherwise choose another file_name. With create_before_destroy, the new image needs another name than the old one.")
 }

@@ -29,24 +29,23 @@ var (
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	ofURL := stringvalidator.AlsoRequires(path.MatchRoot("url"))
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "A file on a storage that guests are made from: a disk image to import, an ISO image, or a container template. " +
-			"The node loads it from a URL (`url`) or from Proxmox VE's own list (`appliance`), or it is uploaded (`source_file`). " +
-			"A file of that name that is there already is never replaced or taken over: import it. " +
-			"It is deleted only as long as it is the file that was loaded, by its size and time, and while no VM that the token can read has it in a drive. " +
-			"The [guide on images](../guides/images-and-templates.md) says more, also on how one file takes another's place.",
+		MarkdownDescription: "Manages a disk image, ISO image or container template on a storage.\n\n" +
+			"The file is downloaded from a URL (`url`) or from Proxmox VE's appliance list (`appliance`), or uploaded (`source_file`). An existing file of the " +
+			"same name is never overwritten or adopted: import it. The file is deleted only if its size and time are unchanged, and no VM that the token can read " +
+			"has it in a drive. The [guide on images](../guides/images-and-templates.md) has more, including how to replace an image.",
 		Attributes: map[string]schema.Attribute{
 			"node": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: []validator.String{framework.NodeName()},
-				MarkdownDescription: "The node that gets the file; the provider's default unless set. On a storage that nodes share, one file is there for all.",
+				MarkdownDescription: "The node that stores the file. On a shared storage, one file serves all nodes. Defaults to the provider's `defaults.node`.",
 			},
 			"storage": schema.StringAttribute{
 				Required: true, Validators: []validator.String{framework.StorageName()},
-				MarkdownDescription: "The storage, which has to allow the content.",
+				MarkdownDescription: "The storage, which must allow the content type.",
 			},
 			"content": schema.StringAttribute{
 				Required: true, Validators: []validator.String{stringvalidator.OneOf("import", "iso", "vztmpl")},
-				MarkdownDescription: "What the file is: `import` for a disk image (`.qcow2`, `.raw`, `.vmdk`, `.ova`), `iso` for a CD-ROM (`.iso`, `.img`), " +
-					"`vztmpl` for a container template (`.tar.gz`, `.tar.xz`, `.tar.zst`, `.tar.bz2`, and `.tar` from Proxmox VE 9.1 on).",
+				MarkdownDescription: "The content type: `import` for a disk image (`.qcow2`, `.raw`, `.vmdk`, `.ova`), `iso` for a CD-ROM (`.iso`, `.img`), `vztmpl` for a container " +
+					"template (`.tar.gz`, `.tar.xz`, `.tar.zst`, `.tar.bz2`, and `.tar` from Proxmox VE 9.1 on).",
 			},
 			"file_name": schema.StringAttribute{
 				Optional: true, Computed: true,
@@ -55,14 +54,16 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 					"A disk image called `.img` gets the extension of its format if the provider uploads it; if the node downloads it, name it `.qcow2` or `.raw`.",
 			},
 			"url": schema.StringAttribute{
-				Optional:            true,
-				Validators:          []validator.String{stringvalidator.RegexMatches(urlForm, "must be the http or https URL of a file"), stringvalidator.ConflictsWith(sources[1:]...)},
-				MarkdownDescription: "The URL that the file is downloaded from: by the node, with the proxy of the cluster's options, or by the provider (see `download_by`), with that of `HTTPS_PROXY`. No secret belongs in it: it stands in the state, and in Proxmox VE's log of the task.",
+				Optional:   true,
+				Validators: []validator.String{stringvalidator.RegexMatches(urlForm, "must be the http or https URL of a file"), stringvalidator.ConflictsWith(sources[1:]...)},
+				MarkdownDescription: "The URL to download the file from. The node uses the proxy in the cluster's options; the provider (see `download_by`) uses `HTTPS_PROXY`. Put no " +
+					"secret in the URL: it appears in the state and in Proxmox VE's task log.",
 			},
 			"checksum": schema.StringAttribute{
-				Optional:            true,
-				Validators:          []validator.String{ofURL, stringvalidator.RegexMatches(checksumForm, `must be an algorithm and its checksum in hexadecimal, such as "sha512:…"`)},
-				MarkdownDescription: "The checksum of the download, before it is unpacked, such as `sha512:…` (or `md5`, `sha1`, `sha224`, `sha256`, `sha384`). Anything else is refused. Another one is another file.",
+				Optional:   true,
+				Validators: []validator.String{ofURL, stringvalidator.RegexMatches(checksumForm, `must be an algorithm and its checksum in hexadecimal, such as "sha512:…"`)},
+				MarkdownDescription: "The checksum of the download before it is unpacked, such as `sha512:…` (or `md5`, `sha1`, `sha224`, `sha256`, `sha384`). A file that does not match " +
+					"is rejected. Changing this forces replacement.",
 			},
 			"compression": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{stringvalidator.OneOf("gz", "xz", "zst", "bz2", "lzo")},
@@ -76,24 +77,26 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			},
 			"max_size_gib": schema.Int64Attribute{
 				Optional: true, Validators: []validator.Int64{int64validator.Between(1, 1<<20)},
-				MarkdownDescription: "The largest file, unpacked, that the provider downloads or unpacks. Defaults to 64.",
+				MarkdownDescription: "The maximum unpacked size of a file that the provider downloads or unpacks. Defaults to `64`.",
 			},
 			"verify_certificates": schema.BoolAttribute{
 				Optional:            true,
-				MarkdownDescription: "Whether the certificate of the URL's server is verified, as it is by default.",
+				MarkdownDescription: "Whether to verify the TLS certificate of the URL's server. Defaults to `true`.",
 			},
 			"source_file": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{stringvalidator.ConflictsWith(sources[2])},
-				MarkdownDescription: "A file of the machine that runs Terraform, which is uploaded. A change of its contents forces replacement. It may be written by another resource of the same apply (`depends_on`).",
+				MarkdownDescription: "The path of a local file to upload. Changing its contents forces replacement. Another resource of the same apply may write it (`depends_on`).",
 			},
 			"appliance": schema.StringAttribute{
-				Optional:            true,
-				Validators:          []validator.String{stringvalidator.LengthAtMost(255)},
-				MarkdownDescription: "A container template of Proxmox VE's own list, such as `debian-13-standard_13.1-2_amd64.tar.zst`. `pveam available` shows it on a node, `pveam update` renews it.",
+				Optional:   true,
+				Validators: []validator.String{stringvalidator.LengthAtMost(255)},
+				MarkdownDescription: "A container template from Proxmox VE's appliance list, such as `debian-13-standard_13.1-2_amd64.tar.zst`. On a node, `pveam available` shows the list " +
+					"and `pveam update` refreshes it.",
 			},
-			"volume_id":  computed.String("The file's volume id, such as `local:iso/debian.iso`: what a VM's `cdrom` and `import_from` and a container's `template` take. It is known in the plan when `storage`, `content` and the file name are."),
+			"volume_id": computed.String("The file's volume id, such as `local:iso/debian.iso`, for a VM's `cdrom` and `import_from` and a container's `template`. It is known in the plan when " +
+				"`storage`, `content` and the file name are."),
 			"size_bytes": computed.Int64("The file's size in bytes."),
-			"sha256":     computed.String("The file's SHA-256, where it is known: of one that was uploaded, or whose `checksum` it is."),
+			"sha256":     computed.String("The file's SHA-256. Known only if the file was uploaded, or `checksum` is a SHA-256."),
 			"created_at": computed.String("When the file was written, such as `2026-12-21T10:30:00Z`."),
 			"timeouts":   timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true}),
 		},
@@ -104,6 +107,6 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 func (r *Resource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
 	resp.IdentitySchema = identityschema.Schema{Attributes: map[string]identityschema.Attribute{
 		"volume_id": identityschema.StringAttribute{RequiredForImport: true, Description: "The file's volume id, such as local:iso/debian.iso."},
-		"node":      identityschema.StringAttribute{OptionalForImport: true, Description: "The node that has it, where the storage is not shared."},
+		"node":      identityschema.StringAttribute{OptionalForImport: true, Description: "The node that has the file, if the storage is not shared."},
 	}}
 }

@@ -18,13 +18,13 @@ func TestImageThatCannotBeSeen(t *testing.T) {
 	const contents = "/nodes/pve1/storage/local/content"
 	// The list fails right after the load: the next refresh tells the size.
 	mend := lab.Spoil(t, pvelab.Fault{Method: http.MethodGet, Path: contents, Skip: 1, Status: http.StatusInternalServerError, Text: "no list", Times: -1})
-	image.Apply(t, config).Single(t, "see the size of local:iso/a.iso", "no list")
+	image.Apply(t, config).Single(t, "read the size of local:iso/a.iso", "no list")
 	mend()
 	if image.State["volume_id"] != "local:iso/a.iso" || image.State["size_bytes"] != nil {
 		t.Fatalf("it is %v", image.State)
 	}
 	lab.NextRun(t)
-	image.Apply(t, nil).Single(t, "Cannot delete local:iso/a.iso", "nothing proves that it is the file that was loaded", "-refresh-only")
+	image.Apply(t, nil).Single(t, "Cannot delete local:iso/a.iso", "cannot verify that this resource created the file", "-refresh-only")
 	wantFiles(t, lab, "iso/a", "local:iso/a.iso")
 	if diagnostics := image.Refresh(t); len(diagnostics) != 0 || image.State["size_bytes"] != float64(3) {
 		t.Errorf("after the refresh it is %v: %s", image.State, diagnostics)
@@ -60,12 +60,12 @@ func TestUnprovenImage(t *testing.T) {
 		mend := lab.Spoil(t, pvelab.Fault{
 			Method: http.MethodGet, Path: "/nodes/pve1/storage/local/content", Skip: 1, Status: http.StatusInternalServerError, Text: "no list", Times: -1,
 		})
-		image.Apply(t, config).Single(t, "see the size of local:iso/a.iso")
+		image.Apply(t, config).Single(t, "read the size of local:iso/a.iso")
 		mend()
 		lab.Clock().Skew(test.later)
 		protocol.Must(t, lab.Hand.UploadImage(t.Context(), "pve1", "local:iso/a.iso", []byte(test.content)))
 		lab.NextRun(t)
-		image.Refresh(t).Single(t, "Nothing proves that local:iso/a.iso is the file that was loaded", "terraform state rm")
+		image.Refresh(t).Single(t, "Cannot verify that local:iso/a.iso is the file that this resource created", "terraform state rm")
 		if plan, _ := image.Plan(t, config); plan == nil || !plan.Empty() {
 			t.Errorf("%s: something is planned with it", name)
 		}

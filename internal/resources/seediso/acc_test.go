@@ -208,14 +208,14 @@ func TestAccSeedISO_refused(t *testing.T) {
 	}{
 		"no YAML":                 {`user_data = "#cloud-config\na: b\n c: d\n"`, []string{"user_data", "line 3", "not YAML"}},
 		"no header":               {`vendor_data = "packages: [nginx]\n"`, []string{"line 1", "no header that cloud-init knows"}},
-		"a user beside Talos":     {`user_data = "version: v1alpha1\n"` + "\nuser = \"ops\"", []string{"leave no room for user", "not cloud-init's"}},
+		"a user beside Talos":     {`user_data = "version: v1alpha1\n"` + "\nuser = \"ops\"", []string{"conflict with user", "not cloud-init's"}},
 		"a network of no version": {`network_config = "ethernets: {}\n"`, []string{"there is no version"}},
 		"two kinds of user data":  {userData + "\n" + `user_data_wo = "#!/bin/sh\n"` + "\nuser_data_wo_version = 1", []string{"user_data_wo"}},
 		"no version beside":       {`user_data_wo = "#!/bin/sh\n"`, []string{"user_data_wo_version"}},
 		"meta data beside a name": {"host_name = \"x\"\nmeta_data = \"instance-id: i\\n\"", []string{"host_name"}},
 		"meta data without an id": {`meta_data = "a: b\n"`, []string{"no instance-id"}},
 		"a gateway alone":         {`interfaces = { eth0 = { mac_address = "BC:24:11:00:00:01", ipv4 = { gateway = "10.0.0.1" } } }`, []string{"address"}},
-		"an address by DHCP":      {`interfaces = { eth0 = { mac_address = "BC:24:11:00:00:01", ipv4 = { address = "10.0.0.2/24", method = "dhcp" } } }`, []string{"An address is static"}},
+		"an address by DHCP":      {`interfaces = { eth0 = { mac_address = "BC:24:11:00:00:01", ipv4 = { address = "10.0.0.2/24", method = "dhcp" } } }`, []string{"The address conflicts with the method"}},
 		"too much":                {`user_data = "#!${join("", [for i in range(1024) : join("", [for j in range(1024) : "0123456789abcdef0123456789abcdef"])])}"`, []string{"too large", "33554432"}},
 		"no such node":            {userData + "\n" + `node = "pve9"`, []string{"There is no node pve9"}},
 	} {
@@ -429,7 +429,7 @@ func TestAccSeedISO_leastPrivilege(t *testing.T) {
 
 	// Elsewhere the seed role is not held, which the plan says.
 	acctest.Must(t, b.Write(b.Provider()+block("shared-nfs", userData)))
-	b.refused("Cannot keep seeds on shared-nfs: the API token lacks privileges",
+	b.refused("Cannot store seeds on shared-nfs: the API token lacks privileges",
 		"Datastore.AllocateTemplate on /storage/shared-nfs, to upload ISO images", "Datastore.Allocate on /storage/shared-nfs, to delete ISO images")
 	// A storage where it may upload and, once it has, not delete.
 	ctx := context.Background()

@@ -32,7 +32,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 func parseName(volid string) (seeds.Name, error) {
 	name, ours := seeds.ParseName(volid)
 	if !ours {
-		return name, errors.New("it is no seed of this provider's: give the volume id, such as seeds:iso/<uid>-<sha256>.iso, or node/volume id")
+		return name, errors.New("it is not a seed of this provider: give the volume id, such as seeds:iso/<uid>-<sha256>.iso, or node/volume id")
 	}
 	return name, nil
 }

@@ -44,7 +44,7 @@ type keeper struct {
 func (k *keeper) replace(ctx context.Context, config, state model, plan *model, outdated []image) []image {
 	made, name, err := compose(config, plan)
 	if err != nil {
-		k.diags.AddError("The seed cannot be made", err.Error())
+		k.diags.AddError("Cannot build the seed image", err.Error())
 		return outdated
 	}
 	fresh := image{plan.Node.ValueString(), name.String()}
@@ -107,7 +107,7 @@ func (k keeper) remove(ctx context.Context, held image) {
 			continue
 		}
 		if err := lifecycle.Eject(ctx, k.client, user, held.VolID); err != nil {
-			framework.AddError(k.diags, fmt.Sprintf("take the seed %s out of %s", held.VolID, user), err)
+			framework.AddError(k.diags, fmt.Sprintf("eject the seed %s from %s", held.VolID, user), err)
 			return
 		}
 	}

@@ -34,13 +34,13 @@ type filter struct {
 // ListResourceConfigSchema describes what can be asked for.
 func (l *listResource) ListResourceConfigSchema(_ context.Context, _ tflist.ListResourceSchemaRequest, resp *tflist.ListResourceSchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "The seed images that were uploaded by `proxmox_seed_iso`, told by their names; an image of a storage that nodes share is listed once. " +
-			"Other ISO images are not listed, nor the seeds of VMs in the provider's `vmid_range`, which belong to the `seed` of their `proxmox_vm`. " +
-			"One that was replaced and not deleted yet is listed too. What cannot be read, as on a node that is offline, is named in a warning; " +
-			"so are seeds that may belong to a VM there.",
+		MarkdownDescription: "Lists the seed images that `proxmox_seed_iso` uploaded, recognised by their names.\n\n" +
+			"An image on a shared storage is listed once, and so is an outdated one that was not deleted yet. Other ISO images are not listed, nor are the seeds " +
+			"of VMs in the provider's `vmid_range`, which belong to the `seed` of their `proxmox_vm`. A warning names what cannot be read, such as an offline " +
+			"node, and the seeds that may belong to a VM there.",
 		Attributes: map[string]schema.Attribute{
 			"node": schema.StringAttribute{
-				Optional: true, Validators: []validator.String{framework.NodeName()}, MarkdownDescription: "Only images that this node sees.",
+				Optional: true, Validators: []validator.String{framework.NodeName()}, MarkdownDescription: "Only images that are available on this node.",
 			},
 			"storage": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{framework.StorageName()}, MarkdownDescription: "Only images on this storage.",

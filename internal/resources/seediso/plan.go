@@ -68,7 +68,7 @@ func (d *draft) planImage(ctx context.Context) {
 		Context: &seeds.Context{Owner: d.state.UID.ValueString()}, SameContext: true,
 	}.Plan(ctx)
 	if err != nil {
-		d.diags.AddError("The seed cannot be made", err.Error())
+		d.diags.AddError("Cannot build the seed image", err.Error())
 	}
 	d.plan.Model, d.plan.UID = planned, d.state.UID
 	if !there {

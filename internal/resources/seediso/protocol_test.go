@@ -105,7 +105,7 @@ func TestImageReplacedByHand(t *testing.T) {
 		lab.Clock().Skew(time.Duration(i+1) * time.Minute) // PVE tells seconds.
 		protocol.Must(t, lab.Hand.UploadImage(t.Context(), "pve1", volid, make([]byte, size)))
 		lab.NextRun(t)
-		if said := seed.Refresh(t).Warnings(); len(said) != 1 || !strings.Contains(said[0].Summary, "was changed by somebody else") {
+		if said := seed.Refresh(t).Warnings(); len(said) != 1 || !strings.Contains(said[0].Summary, "was changed outside Terraform") {
 			t.Fatalf("after the refresh: %v", said)
 		}
 		if apply(t, seed, wanted(text, nil)) == volid {
@@ -151,7 +151,7 @@ func TestDriftOfASeed(t *testing.T) {
 
 	protocol.Must(t, lab.Hand.UploadImage(t.Context(), "pve1", second, []byte("another")))
 	lab.NextRun(t)
-	seed.Refresh(t).Single(t, "The seed "+second+" was changed by somebody else")
+	seed.Refresh(t).Single(t, "The seed "+second+" was changed outside Terraform")
 	third := apply(t, seed, wanted("one", nil))
 	wantImages(t, lab, third)
 }
@@ -165,7 +165,7 @@ func TestSeedThatCannotBeLookedAt(t *testing.T) {
 		says   string
 	}{
 		"nobody answers": {596, false, "its last known state is kept"},
-		"it fails":       {http.StatusInternalServerError, true, "look at the seed"},
+		"it fails":       {http.StatusInternalServerError, true, "read the seed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -322,7 +322,7 @@ func TestSeedThatIsNotLetGo(t *testing.T) {
 	}{
 		"no ejection": {
 			pvelab.Fault{Method: http.MethodPut, Path: "/nodes/pve1/qemu/20001/config", Status: http.StatusInternalServerError, Text: "not now"},
-			[]string{"take the seed", "out of VM 20001", "not now"},
+			[]string{"eject the seed", "from VM 20001", "not now"},
 		},
 		"no answer": {
 			pvelab.Fault{Method: http.MethodGet, Path: "/nodes/pve1/qemu/20001/pending", Status: 596, Text: "not now"},
@@ -388,7 +388,7 @@ func TestImportOfASeed(t *testing.T) {
 	}
 	other := strings.Replace(image, "seeds:", "local:", 1)
 	for id, says := range map[string]string{
-		"seeds:iso/debian.iso": "it is no seed of this provider's",
+		"seeds:iso/debian.iso": "it is not a seed of this provider",
 		"pve1/" + image:        "there is no such image on pve1",
 		other:                  "there is no such image on pve1, pve2, pve3",
 		"pve9/" + image:        "pve9",

@@ -36,7 +36,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 
 	image, name, err := compose(config, &plan)
 	if err != nil {
-		resp.Diagnostics.AddError("The seed cannot be made", err.Error())
+		resp.Diagnostics.AddError("Cannot build the seed image", err.Error())
 		return
 	}
 	// The name goes into the state first: whatever becomes of the upload, the
@@ -78,9 +78,9 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	written, _ := framework.GetPrivate[int64](ctx, req.Private, privateCTime, &resp.Diagnostics)
 	switch {
 	case apierrors.IsUnavailable(err):
-		framework.AddWarning(&resp.Diagnostics, "look at the seed "+held.VolID+"; its last known state is kept", err)
+		framework.AddWarning(&resp.Diagnostics, "read the seed "+held.VolID+"; its last known state is kept", err)
 	case err != nil:
-		framework.AddError(&resp.Diagnostics, "look at the seed "+held.VolID, err)
+		framework.AddError(&resp.Diagnostics, "read the seed "+held.VolID, err)
 	case size != state.Size.ValueInt64(), written != 0 && written != ctime:
 		r.drifted(ctx, state, size, resp)
 	case written == 0:
@@ -93,7 +93,7 @@ func (r *Resource) drifted(ctx context.Context, state model, size int64, resp *r
 	held, _ := state.current()
 	summary, detail := "The seed "+held.VolID+" is gone", "The next apply uploads a new one."
 	if size != 0 {
-		summary = "The seed " + held.VolID + " was changed by somebody else"
+		summary = "The seed " + held.VolID + " was changed outside Terraform"
 		outdated := append(loadOutdated(ctx, resp.Private, &resp.Diagnostics), held)
 		framework.SetPrivate(ctx, resp.Private, privateOutdated, outdated, &resp.Diagnostics)
 	}

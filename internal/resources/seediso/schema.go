@@ -16,20 +16,19 @@ import (
 
 // Schema describes the resource.
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
-	attributes := seeds.Form{HostName: "Left out, cloud-init keeps the image's."}.Attributes()
+	attributes := seeds.Form{HostName: "If omitted, cloud-init keeps the host name of the disk image."}.Attributes()
 	attributes["node"] = schema.StringAttribute{
 		Optional: true, Computed: true, Validators: []validator.String{framework.NodeName()},
-		MarkdownDescription: "The node to put the image on; the provider's default unless set. On a storage that is not shared, only VMs of this node can use it.",
+		MarkdownDescription: "The node to upload the image to. On a storage that is not shared, only VMs on this node can use it. Defaults to the provider's `defaults.node`.",
 	}
 	attributes["uid"] = computed.String("The random id that the image's name begins with.")
 	attributes["timeouts"] = timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true})
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "An image from which cloud-init sets up guests (NoCloud), uploaded over the API: no SSH and no snippets. " +
-			"A VM takes it as the `volume_id` of a CD-ROM drive; where each VM has a seed of its own, the `seed` of `proxmox_vm` is shorter. " +
-			"A change uploads a new image beside the old one, so that no VM is without: VMs that refer to `volume_id` change over in the same apply, " +
-			"and the old image goes at the next update or at destruction, once no VM that the token can read, and none of its snapshots, names it. " +
-			"On a storage that nodes share it cannot be destroyed while a node with VMs is down: one of these may hold it. " +
-			"The [guide on seeds](../guides/seeds.md) says more.",
+		MarkdownDescription: "Manages a cloud-init seed image (NoCloud), uploaded through the API without SSH or snippets.\n\n" +
+			"Attach it to a VM as the `volume_id` of a CD-ROM drive. For a seed that only one VM uses, `seed` of `proxmox_vm` is shorter. A change uploads a new " +
+			"image next to the old one, and VMs that refer to `volume_id` switch to it in the same apply. The old image is deleted at the next update or destroy, " +
+			"once no VM that the token can read, and none of its snapshots, refers to it. On a shared storage it cannot be destroyed while a node with VMs is " +
+			"down, since one of them may use it. The [guide on seeds](../guides/seeds.md) has more.",
 		Attributes: attributes,
 	}
 }
@@ -38,6 +37,6 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 func (r *Resource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
 	resp.IdentitySchema = identityschema.Schema{Attributes: map[string]identityschema.Attribute{
 		"volume_id": identityschema.StringAttribute{RequiredForImport: true, Description: "The image's volume id, such as seeds:iso/UID-SHA256.iso."},
-		"node":      identityschema.StringAttribute{OptionalForImport: true, Description: "The node that has it, where the storage is not shared."},
+		"node":      identityschema.StringAttribute{OptionalForImport: true, Description: "The node that has the image, if the storage is not shared."},
 	}}
 }

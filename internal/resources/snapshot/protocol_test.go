@@ -151,8 +151,8 @@ func TestRefused(t *testing.T) {
 		config protocol.Object
 		says   string
 	}{
-		"a container's memory": {protocol.Object{"vmid": 20001, "include_ram": true}, "A container has no memory to keep"},
-		"a raw file":           {protocol.Object{"vmid": 20002}, "PVE makes no snapshots"},
+		"a container's memory": {protocol.Object{"vmid": 20001, "include_ram": true}, "Cannot include RAM in the snapshot of a container"},
+		"a raw file":           {protocol.Object{"vmid": 20002}, "its storage does not support snapshots"},
 		"a stranger":           {protocol.Object{"vmid": 20003}, "was not made here"},
 		"a reserved name":      {protocol.Object{"name": "current"}, "none of"},
 		"a short name":         {protocol.Object{"name": "x"}, "at least two letters"},
@@ -196,17 +196,17 @@ func TestRefresh(t *testing.T) {
 
 	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodDelete, path+"/deleted", nil))
 	mend := lab.Spoil(t, pvelab.Fault{Path: path, Times: -1, Status: http.StatusForbidden, Text: "Permission check failed"})
-	refresh("deleted", true, "look at the snapshot deleted")
+	refresh("deleted", true, "read the snapshot deleted")
 	mend()
-	refresh("deleted", false, "Somebody else has deleted it.")
+	refresh("deleted", false, "It was deleted outside Terraform.")
 
 	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodDelete, path+"/replaced", nil))
 	lab.Clock().Skew(1e12)
 	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, path, byhand.Params{"snapname": "replaced"}))
-	refresh("replaced", false, "is another one")
+	refresh("replaced", false, "was replaced outside Terraform")
 
 	protocol.Must(t, lab.Hand.Destroy(t.Context(), 20000))
-	refresh("last", false, "So is its guest.")
+	refresh("last", false, "Its guest no longer exists.")
 }
 
 // TestImport takes an identity, and says what is wrong with an id.
@@ -214,7 +214,7 @@ func TestImport(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")
 	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, path, byhand.Params{"snapname": "before"}))
-	for id, says := range map[string]string{"20000": "names no snapshot", "web/before": "names no snapshot", "20000/after": "has no snapshot of that name"} {
+	for id, says := range map[string]string{"20000": "Invalid import id", "web/before": "Invalid import id", "20000/after": "has no snapshot of that name"} {
 		_, d := lab.Import(t, kind, id, nil)
 		d.Says(t, says)
 	}

@@ -56,20 +56,21 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		return // A guest that is made in the same run is there when the snapshot is made.
 	}
 	if err != nil {
-		framework.AddAttributeError(diags, path.Root("vmid"), fmt.Sprintf("make a snapshot of guest %d", vmid), err)
+		framework.AddAttributeError(diags, path.Root("vmid"), fmt.Sprintf("create a snapshot of guest %d", vmid), err)
 		return
 	}
-	use := framework.Use{Capability: "snapshot", Action: "make the snapshot", Scope: privileges.Scope{"vmid": {strconv.Itoa(vmid)}}}
+	use := framework.Use{Capability: "snapshot", Action: "create the snapshot", Scope: privileges.Scope{"vmid": {strconv.Itoa(vmid)}}}
 	if !use.Check(ctx, r.Data.Client, diags) {
 		return
 	}
 	if guest.Kind == proxmox.KindContainer && plan.IncludeRAM.ValueBool() {
-		diags.AddAttributeError(path.Root("include_ram"), "A container has no memory to keep", "Leave include_ram out: only the memory of a VM is kept.")
+		diags.AddAttributeError(path.Root("include_ram"), "Cannot include RAM in the snapshot of a container", "Remove include_ram: Proxmox VE saves the memory of VMs only.")
 	}
 	able, err := r.Data.Client.Guests(guest.Kind).CanSnapshot(ctx, guest.Node, vmid)
 	if err == nil && !able {
-		diags.AddAttributeError(path.Root("vmid"), fmt.Sprintf("PVE makes no snapshots of %s", guest),
-			"Not all of its volumes are on a storage that does, such as thin LVM, ZFS or Ceph, or files in the format qcow2. Move them there first, or back the guest up.")
+		diags.AddAttributeError(path.Root("vmid"), fmt.Sprintf("Cannot create a snapshot of %s: its storage does not support snapshots", guest),
+			"All of its volumes must be on a storage with snapshots, such as LVM-thin, ZFS or Ceph, or be files in the format qcow2. Move them there first, or "+
+				"back up the guest instead.")
 	}
 }
 
@@ -91,7 +92,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 // create takes the planned snapshot, and reports whether it belongs in the state.
 func (m *model) create(ctx context.Context, client *proxmox.Client, diags *diag.Diagnostics) bool {
 	vmid, name := int(m.VMID.ValueInt64()), m.Name.ValueString()
-	action := fmt.Sprintf("make the snapshot %q of guest %d", name, vmid)
+	action := fmt.Sprintf("create the snapshot %q of guest %d", name, vmid)
 	guest, err := lifecycle.Find(ctx, client, vmid, m.UID.ValueString())
 	if err != nil {
 		framework.AddError(diags, action, err)
@@ -103,7 +104,7 @@ func (m *model) create(ctx context.Context, client *proxmox.Client, diags *diag.
 	var taken *lifecycle.SnapshotExistsError
 	switch {
 	case errors.As(err, &taken):
-		framework.AddError(diags, action, err, fmt.Sprintf("It is not taken over. Choose another name, delete it, or import it: terraform import ADDRESS %d/%s", vmid, name))
+		framework.AddError(diags, action, err, fmt.Sprintf("An existing snapshot is not adopted. Choose another name, delete it, or import it: terraform import ADDRESS %d/%s", vmid, name))
 		return false
 	case err != nil && ctx.Err() != nil:
 		// PVE may still make it: the next apply finds it, or takes it again.
@@ -135,7 +136,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	label := fmt.Sprintf("The snapshot %q of guest %d", name, vmid)
 	guest, err := lifecycle.Find(ctx, client, vmid, state.UID.ValueString())
 	if isLost(err) {
-		diags.AddWarning(label+" is gone", "So is its guest.")
+		diags.AddWarning(label+" is gone", "Its guest no longer exists.")
 		resp.State.RemoveResource(ctx)
 		return
 	}
@@ -146,14 +147,14 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 	switch {
 	case apierrors.IsUnavailable(err), proxmox.HasStanding(err, proxmox.Unreachable):
-		framework.AddWarning(diags, "look at the snapshot "+name+"; its last known state is kept", err)
+		framework.AddWarning(diags, "read the snapshot "+name+"; its last known state is kept", err)
 	case err != nil:
-		framework.AddError(diags, "look at the snapshot "+name, err)
+		framework.AddError(diags, "read the snapshot "+name, err)
 	case !exists:
-		diags.AddWarning(label+" is gone", "Somebody else has deleted it.")
+		diags.AddWarning(label+" is gone", "It was deleted outside Terraform.")
 		resp.State.RemoveResource(ctx)
 	case !state.is(found):
-		diags.AddWarning(label+" is another one", "Somebody else has deleted it and made one of the same name, which is left alone.")
+		diags.AddWarning(label+" was replaced outside Terraform", "Somebody deleted it and created one of the same name, which is left unchanged.")
 		resp.State.RemoveResource(ctx)
 	default:
 		state.take(guest, found)
@@ -232,7 +233,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	case err != nil:
 		framework.AddError(diags, "delete the snapshot "+name, err)
 	case !same:
-		diags.AddWarning(fmt.Sprintf("The snapshot %q was gone already", name), "Another one has its name, and was left alone.")
+		diags.AddWarning(fmt.Sprintf("The snapshot %q was gone already", name), "Another snapshot has its name, and was not deleted.")
 	}
 }
 
@@ -247,7 +248,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 		diags.Append(req.Identity.GetAttribute(ctx, path.Root("name"), &name)...)
 	}
 	if err != nil || name == "" {
-		diags.AddError(fmt.Sprintf("%q names no snapshot", req.ID), "Give the guest's id and the snapshot's name, such as 20001/before-upgrade.")
+		diags.AddError(fmt.Sprintf("Invalid import id %q for a snapshot", req.ID), "Give the guest's id and the snapshot's name, such as 20001/before-upgrade.")
 	}
 	client := r.Client(diags)
 	if diags.HasError() {

@@ -44,18 +44,19 @@ const longestName = 40
 // Schema describes the resource.
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "A snapshot of a VM or a container that the provider owns: the state of its volumes and its configuration, to which the action `proxmox_rollback` brings it back. " +
-			"It takes storages that make snapshots, such as thin LVM, ZFS, Ceph, or files in the format `qcow2`. A snapshot is no backup: it is on the guest's own storage, and goes with the guest. " +
-			"When the guest is replaced, the same apply takes a snapshot of the new guest under this name.",
+		MarkdownDescription: "Manages a snapshot of one of the provider's VMs or containers.\n\n" +
+			"A snapshot saves the guest's volumes and configuration, and the action `proxmox_rollback` restores them. It requires a storage with snapshots, such " +
+			"as LVM-thin, ZFS or Ceph, or files in the format `qcow2`. A snapshot is not a backup: it is on the guest's own storage, and is deleted with the " +
+			"guest. When the guest is replaced, the same apply takes a snapshot of the new guest under this name.",
 		Attributes: map[string]schema.Attribute{
 			"vmid": schema.Int64Attribute{
 				Required: true, Validators: []validator.Int64{framework.VMID()}, PlanModifiers: []planmodifier.Int64{int64planmodifier.RequiresReplace()},
-				MarkdownDescription: "The guest, inside the provider's `vmid_range`. Changing this forces replacement.",
+				MarkdownDescription: "The guest's VMID, inside the provider's `vmid_range`. Changing this forces replacement.",
 			},
 			"uid": schema.StringAttribute{
 				Optional: true, Computed: true, PlanModifiers: []planmodifier.String{stringplanmodifier.UseStateForUnknown()},
 				Validators:          []validator.String{stringvalidator.LengthAtLeast(1)},
-				MarkdownDescription: "The guest's `uid`. Given, it keeps the snapshot from being made of another guest that has got the id. A change takes the snapshot again.",
+				MarkdownDescription: "The guest's `uid`. Set it to make sure that the snapshot is not taken of another guest with the same VMID. Changing this takes the snapshot again.",
 			},
 			"name": schema.StringAttribute{
 				Required: true, PlanModifiers: []planmodifier.String{stringplanmodifier.RequiresReplace()},
@@ -63,19 +64,19 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 					stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]+$`), "must be at least two letters, digits, hyphens and underscores, beginning with a letter"),
 					stringvalidator.LengthAtMost(longestName), stringvalidator.NoneOf("current", "pending", "vzdump"),
 				},
-				MarkdownDescription: "Its name, which no other snapshot of the guest has. Changing this forces replacement.",
+				MarkdownDescription: "The snapshot's name, unique within the guest. Changing this forces replacement.",
 			},
 			"description": schema.StringAttribute{
-				Optional: true, MarkdownDescription: "What it is for, in any number of lines. Whitespace around it causes no diff. PVE cannot store `\"0\"`.",
+				Optional: true, MarkdownDescription: "The snapshot's description, in any number of lines. Leading and trailing whitespace causes no diff. Proxmox VE cannot store `\"0\"`.",
 			},
 			"include_ram": schema.BoolAttribute{
 				Optional: true, Computed: true, PlanModifiers: []planmodifier.Bool{boolplanmodifier.UseStateForUnknown(), boolplanmodifier.RequiresReplaceIfConfigured()},
-				MarkdownDescription: "Whether the memory of a VM that runs is kept too, so that a rollback has it go on where it was. That takes twice the VM's memory on its storage. " +
-					"Of a VM that is stopped there is none to keep. Changing this forces replacement.",
+				MarkdownDescription: "Whether to save the memory of a running VM too, so that it resumes where it was after a rollback. This needs twice the VM's memory on its storage, " +
+					"and has no effect on a stopped VM. Changing this forces replacement.",
 			},
 			"created": schema.StringAttribute{
 				Computed: true, PlanModifiers: []planmodifier.String{stringplanmodifier.UseStateForUnknown()},
-				MarkdownDescription: "When it was made (RFC 3339), which tells it from a later one of the same name.",
+				MarkdownDescription: "The creation time (RFC 3339), which distinguishes the snapshot from a later one of the same name.",
 			},
 			"timeouts": timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true}),
 		},
