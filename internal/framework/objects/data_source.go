@@ -35,9 +35,9 @@ func (d *DataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 		attributes[name] = attribute
 	}
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "All " + d.kind.Plural + " that the token may see, whoever made them.",
+		MarkdownDescription: "Lists all " + d.kind.Plural + " that the token can see, including those not managed by Terraform.",
 		Attributes: map[string]schema.Attribute{d.kind.Plural: schema.MapNestedAttribute{
-			Computed: true, MarkdownDescription: "The " + d.kind.Plural + ", each by the id that an import takes.",
+			Computed: true, MarkdownDescription: "The " + d.kind.Plural + ", keyed by import id.",
 			NestedObject: schema.NestedAttributeObject{Attributes: attributes},
 		}},
 	}
@@ -58,7 +58,7 @@ func (d *DataSource) Read(ctx context.Context, _ datasource.ReadRequest, resp *d
 	for _, each := range all {
 		reader := settings.Reader{Values: each, Purpose: settings.Importing}
 		object := reader.Object(d.table, "", nil)
-		framework.AddError(&resp.Diagnostics, "read what Proxmox VE says of a "+d.kind.Noun, reader.Err())
+		framework.AddError(&resp.Diagnostics, "parse the list of "+d.kind.Plural, reader.Err())
 		listed[d.kind.id(settings.Document{Values: settings.Fields(object)})] = object
 	}
 	if !resp.Diagnostics.HasError() {

@@ -81,7 +81,7 @@ func (k *Kind) checkDeletion(ctx context.Context, c *Change) {
 			"or replace what uses it in the same run (replace_triggered_by)."
 	}
 	outcome := cmp.Or(k.Deletion.Breaks, "Proxmox VE refuses to delete it while it is in use.")
-	c.Diags.AddWarning("Replacing a "+k.Noun+" that is in use",
+	c.Diags.AddWarning("Replacing "+k.withArticle()+" that is in use",
 		fmt.Sprintf("The %s is used by %s. Terraform deletes it before it updates what uses it. %s\n\n%s",
 			k.called(c.State), Listed(users), outcome, cmp.Or(k.Deletion.Remedy, remedy)))
 }

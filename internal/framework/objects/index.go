@@ -99,21 +99,21 @@ func (k *Kind) knownFact(ctx context.Context, client *proxmox.Client, d settings
 
 // isTaken reports whether the object that a document would create exists. A plan may use the shared lists.
 func (k *Kind) isTaken(ctx context.Context, client *proxmox.Client, d settings.Document, planning bool) (bool, error) {
-	if k.Facts && k.Guests != nil && lifecycle.IsACLRestored(client, k.Guests(d)...) {
+	if k.PutOnly && k.Guests != nil && lifecycle.IsACLRestored(client, k.Guests(d)...) {
 		return false, nil // This run has put it back itself.
 	}
-	if k.Facts {
+	if k.PutOnly {
 		if known, err := k.knownFact(ctx, client, d); known == nil {
 			return false, err
 		}
 	}
-	_, there, err := k.find(ctx, client, d, planning && !k.ByItem)
+	_, there, err := k.find(ctx, client, d, planning && k.Lookup != ItemOnChange)
 	return there, err
 }
 
 // findToDelete reads an object right before its deletion. That it is gone needs a node with quorum.
 func (k *Kind) findToDelete(ctx context.Context, client *proxmox.Client, state settings.Document) (found proxmox.Object, there bool, err error) {
-	if k.Facts {
+	if k.PutOnly {
 		var unread diag.Diagnostics
 		if known, _ := k.knownFact(ctx, client, state); known != nil && len(k.changedSince(state, k.read(state, known, false, &unread))) == 0 {
 			return known, true, nil
@@ -126,7 +126,7 @@ func (k *Kind) findToDelete(ctx context.Context, client *proxmox.Client, state s
 // and PVE's answer grows with the ACL. So a check that does not depend on the object passes once a run.
 func (k *Kind) mayChange(ctx context.Context, c *Change, object settings.Document) bool {
 	use := k.use(object)
-	if !k.Facts && !k.ByItem || k.Scope != "" || k.Uses != nil {
+	if !k.PutOnly && k.Lookup != ItemOnChange || k.Scopes != nil {
 		return use.Check(ctx, c.Client, c.Diags)
 	}
 	passed, err := proxmox.Remember(ctx, c.Client.View, "privileges", func(context.Context) (*sync.Map, error) { return &sync.Map{}, nil })

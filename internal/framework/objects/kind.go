@@ -18,111 +18,149 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// Kind is a row of the table.
+// Kind describes one kind of object. Only Name, Noun, Doc, ID, Settings and its paths are
+// required; a nil function does nothing.
 //
-// Two objects of one name there cannot be, so that the name tells which one is meant. One
-// that exists already is never taken over but by an import, and none is deleted that was
-// changed since it was last read. Nobody but its name marks it: PVE shows comments in lists,
-// where a marker would be read by people.
+// An object is identified by its name alone: PVE shows comments in lists, where people would
+// read a marker. An existing object is taken over only by an import, and none is deleted that
+// has changed since it was last read.
 type Kind struct {
-	// Name is that of the resource's type, without the provider's: "pool".
+	// Name is the resource type without the provider's prefix: "pool".
 	Name string
-	// Noun is what users call one: "pool".
+	// Noun is what messages call one, before its id: "pool", "certificate of node".
 	Noun string
-	// Plural is the name of the data source that lists all, without the provider's: "pools".
-	// Without one there is none.
+	// Plural is the data source that lists all, without the prefix: "pools"; "" is none.
 	Plural string
 	Doc    string
+	// ID is the import id, with attributes in braces: "{user_id}!{name}".
+	ID string
+	// Settings are the attributes. Those of the ID are required and fixed.
+	Settings settings.Group
+	// Types are the groups of Settings that exclude each other, such as "nfs" and "cifs" of a
+	// storage. PVE's key for it is "type".
+	Types []string
+	// Versions are those of PVE that have such objects.
+	Versions Versions
+	// Scopes names, for each kind of [privileges.Scope], the attribute that holds the object on
+	// which privileges are needed. The privileges are the capability of the kind's Name.
+	Scopes map[string]string
+
+	// Where the objects are: at List and Item, in Sections, or behind Calls.
+
 	// List is the path of all, and Item that of one.
 	List, Item proxmox.ObjectPath
-	// Sections are where an object is that is always there, such as the options of the cluster,
-	// and has no list and no item. It is not made, and nothing of it is looked at or changed
-	// but what is configured.
-	Sections []Section
-	// Made is the path where one is made, if that is not the list's.
-	Made proxmox.ObjectPath
-	// Query has the list tell all that there is to an object.
-	Query url.Values
-	// Brief lists tell too little, so that each object is read by itself.
-	Brief bool
-	// ByItem kinds may have thousands of objects, or a digest that the list lacks: only a refresh
-	// reads their list.
-	ByItem bool
-	// Parts are the objects in an entry of the list, as tokens are told with their users; nil
-	// is the entry itself.
-	Parts func(proxmox.Object) []proxmox.Object
-	// In is the path of what the object is in, without which it is not there: PVE refuses to
-	// say anything of it then.
+	// CreatePath is where one is created, if not at List.
+	CreatePath proxmox.ObjectPath
+	// In is the path of the parent object. Without the parent, PVE denies access to Item.
 	In proxmox.ObjectPath
-	// Facts are no objects to PVE: PUT states one, and denies it with delete=1.
-	Facts bool
-	// ID is how one is named in an import, with attributes in braces: "{user_id}!{name}".
-	ID string
-	// Settings are its attributes. Those of the ID are required and fixed.
-	Settings settings.Group
-	// Types are the groups of the settings that only objects of one type have, whose names are
-	// the types': of "nfs" and "cifs" one storage has one. PVE's key for it is "type".
-	Types []string
-	// Scope is what [privileges.Scope] calls such an object, "" where it has no path of its
-	// own there. What it takes of the token is the capability of the kind's name.
-	Scope string
-	// Uses are attributes that name other objects on which it takes something, by what
-	// [privileges.Scope] calls those.
-	Uses map[string]string
-	// Since is the first version of PVE that has such objects, Until the last one; 0 is any.
-	// Instead says what the others have, as a sentence.
-	Since, Until int
-	Instead      string
-	// Loses are sets out of which PVE takes what is deleted, which may be in the same run:
-	// groups out of their users, guests out of their rules.
-	Loses []string
-	// Guests are the ids of the guests with which PVE deletes the object, or a part of it, sorted.
-	// It is restored when one of them is replaced. Nil for kinds that name no guests.
-	Guests func(settings.Document) []int
-	// Always are keys that PVE wants with every change.
-	Always []string
-	// Lines are keys that PVE takes several times, once for each line of the value.
-	Lines []string
-	// Blank objects have no parameter that deletes a key: an empty one does.
-	Blank bool
-	// Guarded objects have a digest, which a change carries so that none gets lost.
-	Guarded bool
-	// Seen turns an entry of a list into the keys of the settings; nil where it has them.
-	Seen func(proxmox.Object)
-	// Hides tells which objects `terraform query` leaves out; nil lists all.
-	Hides func(proxmox.Object) bool
-	// Sent changes the parameters of a call before it is made; nil leaves them.
-	Sent func(ctx context.Context, client *proxmox.Client, params url.Values) error
-	// Apart makes the part of a change that has a call of its own, and takes it out of the
-	// parameters; nil is none.
-	Apart func(ctx context.Context, client *proxmox.Client, names map[string]string, params url.Values) error
-	// Told keeps what PVE tells of a new object and never again; nil is nothing. One whose
-	// creation got no answer is made anew.
-	Told func(object settings.Document, told proxmox.Object) error
-	// Tasks are the kinds of tasks that changes run in: where an answer is lost, they are
-	// awaited before a look tells what has become of it.
-	Tasks []string
-	// Calls are those of a kind that PVE keeps unlike others; nil are the table's own.
+	// Query makes the list return all attributes.
+	Query url.Values
+	// Lookup says when Item is read instead of List.
+	Lookup Lookup
+	// Sections are where an object is that always exists, such as the options of the cluster.
+	// Only its configured attributes are read and changed.
+	Sections []Section
+	// Calls replace the standard requests.
 	Calls *Calls
-	// Adjust corrects the plan of an existing object where that takes the cluster; nil leaves it.
-	Adjust func(context.Context, *Change)
-	// Check finds what can be known to be wrong before an apply; nil finds nothing.
-	Check func(context.Context, *Change)
-	// Validate checks a configuration without the cluster; nil finds nothing.
-	Validate func(config settings.Document, diags *diag.Diagnostics)
-	// Verify checks an object that was created or updated, which is the Plan of its change and
-	// is in the state already; nil is no check.
-	Verify func(context.Context, *Change)
-	// Inspect adds warnings of an object that exists and cannot work. It runs in each refresh,
-	// with the State and no Plan; nil is no check.
-	Inspect func(context.Context, *Change)
-	// Reconcile corrects what was found by what is known of the object, where PVE's response can
-	// mean two things; nil leaves it.
+
+	// How PVE takes changes.
+
+	// PutOnly objects are entries without a path of their own: PUT adds one, and removes it with delete=1.
+	PutOnly bool
+	// UnsetByEmpty objects have no parameter "delete": an empty value unsets a key.
+	UnsetByEmpty bool
+	// HasDigest objects send their digest with an update, so that no concurrent change is lost.
+	HasDigest bool
+	// Always are keys that PVE requires in every update.
+	Always []string
+	// RepeatedKeys are sent once for each line of their value.
+	RepeatedKeys []string
+	// Tasks are the types of tasks that changes run in. After a lost response they are awaited
+	// before the object is read.
+	Tasks []string
+	// ShrinkingSets are attributes from which PVE removes what is deleted, maybe in the same run:
+	// groups from their users, guests from their rules.
+	ShrinkingSets []string
+	// Guests returns the sorted ids of the guests with which PVE deletes the object, or a part of
+	// it. It is restored when one of them is replaced.
+	Guests func(settings.Document) []int
+
+	// Reading.
+
+	// Parts returns the objects in an entry of the list, such as the tokens of a user, in place of Decode.
+	Parts func(proxmox.Object) []proxmox.Object
+	// Decode turns an object of a response into the keys of the Settings.
+	Decode func(proxmox.Object)
+	// Reconcile corrects what was found by what is known of the object, where a response is
+	// incomplete or ambiguous.
 	Reconcile func(known settings.Document, found proxmox.Object)
+	// HideInQuery reports whether `terraform query` leaves an object out.
+	HideInQuery func(proxmox.Object) bool
+	// Inspect warns of an object that exists and cannot work. It runs after each creation, update
+	// and refresh, with the State and no Plan.
+	Inspect func(context.Context, *Change)
+
+	// Planning, in this order.
+
+	// Validate checks a configuration without the cluster.
+	Validate func(config settings.Document, diags *diag.Diagnostics)
+	// Adjust corrects the plan of an existing object where that needs the cluster.
+	Adjust func(context.Context, *Change)
+	// Check finds what would fail in the apply.
+	Check func(context.Context, *Change)
 	// Deletion checks an object that is destroyed or replaced.
 	Deletion Deletion
-	// After ends each change, where PVE does nothing before it is told to; nil is none.
+
+	// Applying, in this order.
+
+	// Encode changes the parameters of a request before it is sent.
+	Encode func(ctx context.Context, client *proxmox.Client, params url.Values) error
+	// UpdateApart sends the part of an update that has its own request, and removes it from the parameters.
+	UpdateApart func(ctx context.Context, client *proxmox.Client, names map[string]string, params url.Values) error
+	// After finishes each change, where PVE does not by itself.
 	After func(ctx context.Context, client *proxmox.Client, object settings.Document) error
+	// KeepResponse saves what PVE returns only at creation. If that response is lost, the object is recreated.
+	KeepResponse func(object settings.Document, response proxmox.Object) error
+}
+
+// Versions are major versions of PVE; 0 is no limit.
+type Versions struct {
+	Since, Until int
+	// Instead is a sentence on what to use with other versions.
+	Instead string
+}
+
+// Lookup says which path an object is read from.
+type Lookup int
+
+const (
+	// InList reads the list, and the item only of an object that the list lacks.
+	InList Lookup = iota
+	// ItemOnChange reads the list in a refresh only: it may be long, or lack the digest.
+	ItemOnChange
+	// ItemAlways is for lists that lack attributes.
+	ItemAlways
+)
+
+// shortNoun is the noun without the words that lead to the id.
+func (k *Kind) shortNoun() string {
+	noun, _, _ := strings.Cut(k.Noun, " of ")
+	return noun
+}
+
+// withArticle is the noun after "a" or "an". The nouns in capitals are spelled out, USB and PCI with a consonant.
+func (k *Kind) withArticle() string {
+	if strings.ContainsAny(k.Noun[:1], "AHS") {
+		return "an " + k.shortNoun()
+	}
+	return "a " + k.shortNoun()
+}
+
+func (k *Kind) plural() string {
+	if stem, cut := strings.CutSuffix(k.shortNoun(), "ry"); cut {
+		return stem + "ries"
+	}
+	return k.shortNoun() + "s"
 }
 
 // Change is what a plan is about to do with one object.
@@ -214,12 +252,12 @@ func (k *Kind) find(ctx context.Context, client *proxmox.Client, d settings.Docu
 		found, there = k.among(all, names)
 		return found, there, err
 	}
-	if !k.Brief && k.List != "" && (refresh || !k.ByItem) {
+	if k.List != "" && (k.Lookup == InList || k.Lookup == ItemOnChange && refresh) {
 		found, there, err = k.inList(ctx, client, names, refresh)
 		if err != nil && !apierrors.IsNotFound(err) {
 			return nil, false, err
 		}
-		if there || k.Facts || k.Item == k.List {
+		if there || k.PutOnly || k.Item == k.List {
 			return found, there, nil
 		}
 	}
@@ -281,11 +319,11 @@ func (k *Kind) parts(entry proxmox.Object) []proxmox.Object {
 
 // see is an entry of a list with the keys of the settings.
 func (k *Kind) see(entry proxmox.Object) proxmox.Object {
-	if k.Seen == nil {
+	if k.Decode == nil {
 		return entry
 	}
 	entry = maps.Clone(entry)
-	k.Seen(entry)
+	k.Decode(entry)
 	return entry
 }
 
@@ -304,7 +342,7 @@ func (k *Kind) read(d settings.Document, found proxmox.Object, imported bool, di
 	d.Put(reader.Object(&k.Settings, "", d.Object()))
 	k.onlyType(d, found)
 	if err := reader.Err(); err != nil {
-		diags.AddError("Proxmox VE says of the "+k.Noun+" what the provider cannot read", err.Error())
+		diags.AddError("Cannot read "+k.called(d)+": unexpected value in the response of Proxmox VE", err.Error())
 	}
 	return d
 }

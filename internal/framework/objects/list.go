@@ -18,7 +18,7 @@ type List struct{ Resource }
 
 // ListResourceConfigSchema describes what can be asked for.
 func (l *List) ListResourceConfigSchema(_ context.Context, _ list.ListResourceSchemaRequest, resp *list.ListResourceSchemaResponse) {
-	resp.Schema = schema.Schema{MarkdownDescription: "All that the token may see. Nothing marks one as this provider's: import those that are yours."}
+	resp.Schema = schema.Schema{MarkdownDescription: "Lists all that the token can see.\n\nNothing marks one as managed by Terraform: import only those that are yours."}
 }
 
 // List lists the objects.
@@ -28,7 +28,7 @@ func (l *List) List(ctx context.Context, req list.ListRequest, stream *list.List
 		return
 	}
 	search := listing.Search{
-		Kind: &l.Resource, Doing: "list " + l.Kind.Noun + "s", Timeout: l.Data.Timeouts.Read,
+		Kind: &l.Resource, Doing: "list " + l.Kind.plural(), Timeout: l.Data.Timeouts.Read,
 		Candidates: func(ctx context.Context) ([]listing.Candidate, error) { return l.Kind.candidates(ctx, client) },
 	}
 	search.Into(ctx, req, stream)
@@ -38,7 +38,7 @@ func (k *Kind) candidates(ctx context.Context, client *proxmox.Client) ([]listin
 	all, err := k.all(ctx, client)
 	var candidates []listing.Candidate
 	for _, each := range all {
-		if k.Hides != nil && k.Hides(each) {
+		if k.HideInQuery != nil && k.HideInQuery(each) {
 			continue
 		}
 		reader := settings.Reader{Values: each, Purpose: settings.Owning}

@@ -72,7 +72,7 @@ func (r *Resource) check(ctx context.Context, change *Change) {
 		return
 	}
 	change.Client = r.Client(change.Diags)
-	if r.Kind.Since+r.Kind.Until > 0 && !r.isKnown(ctx, change) {
+	if r.Kind.Versions.Since+r.Kind.Versions.Until > 0 && !r.isKnown(ctx, change) {
 		return
 	}
 	object := change.Plan
@@ -108,10 +108,7 @@ func (r *Resource) checkForcedReplacement(ctx context.Context, change *Change) {
 // use is what an object takes of the token.
 func (k *Kind) use(object settings.Document) framework.Use {
 	use := framework.Use{Capability: k.Name, Action: "manage " + k.called(object), Scope: privileges.Scope{}}
-	if id := k.id(object); k.Scope != "" && id != "" {
-		use.Scope[k.Scope] = []string{id}
-	}
-	for scope, name := range k.Uses {
+	for scope, name := range k.Scopes {
 		if text := object.Text(name); text != "" {
 			use.Scope[scope] = []string{text}
 		}
@@ -127,14 +124,14 @@ func (r *Resource) isKnown(ctx context.Context, change *Change) bool {
 		framework.AddError(change.Diags, "read the version of Proxmox VE", err)
 		return false
 	}
-	if version.Major >= r.Kind.Since && (r.Kind.Until == 0 || version.Major <= r.Kind.Until) {
+	if version.Major >= r.Kind.Versions.Since && (r.Kind.Versions.Until == 0 || version.Major <= r.Kind.Versions.Until) {
 		return true
 	}
-	have := fmt.Sprintf("from Proxmox VE %d on", r.Kind.Since)
-	if r.Kind.Until > 0 {
-		have = fmt.Sprintf("up to Proxmox VE %d", r.Kind.Until)
+	have := fmt.Sprintf("Proxmox VE %d or later", r.Kind.Versions.Since)
+	if r.Kind.Versions.Until > 0 {
+		have = fmt.Sprintf("Proxmox VE %d or earlier", r.Kind.Versions.Until)
 	}
-	change.Diags.AddError(fmt.Sprintf("This cluster has no %ss", r.Kind.Noun), fmt.Sprintf("They are there %s, and this is %s. %s", have, version, r.Kind.Instead))
+	change.Diags.AddError("This version of Proxmox VE has no "+r.Kind.plural(), fmt.Sprintf("They need %s, and this is %s. %s", have, version, r.Kind.Versions.Instead))
 	return false
 }
 
@@ -168,12 +165,12 @@ func (r *Resource) checkNew(ctx context.Context, change *Change) {
 	}
 	if there {
 		change.Diags.AddAttributeWarning(path.Root(r.Kind.IDNames()[0]), "An existing "+r.Kind.Noun+" is planned to be created again",
-			"A resource has the "+r.Kind.called(change.Plan)+" already. Where that is this one, which is tainted, it is deleted first; `terraform untaint` keeps it. "+
-				"Where it is another address of the same, a moved block says so, and nothing is made anew.")
+			"A resource manages the "+r.Kind.called(change.Plan)+" already. If it is this one and is tainted, the object is destroyed first; `terraform untaint` keeps it. "+
+				"If the resource has only changed its address, add a moved block, and nothing is recreated.")
 		r.checkForcedReplacement(ctx, change)
 	}
-	framework.AddError(change.Diags, "look whether there is "+r.Kind.called(change.Plan), err)
+	framework.AddError(change.Diags, "check whether "+r.Kind.called(change.Plan)+" exists", err)
 	if err == nil && !r.Data.Claim(r.Kind.called(change.Plan)) {
-		change.Diags.AddAttributeError(path.Root(r.Kind.IDNames()[0]), "Two resources are to make the same "+r.Kind.Noun, r.Kind.id(change.Plan)+" can be of one resource only. Leave one of them out.")
+		change.Diags.AddAttributeError(path.Root(r.Kind.IDNames()[0]), "Two resources would create the same "+r.Kind.Noun, r.Kind.id(change.Plan)+" can be managed by one resource only. Remove one of them.")
 	}
 }

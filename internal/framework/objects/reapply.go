@@ -32,7 +32,7 @@ func (r *Resource) planReapply(req resource.ModifyPlanRequest, change *Change) b
 // changeOrRestore changes an object, or creates it again where PVE has deleted it with a guest.
 func (r *Resource) changeOrRestore(ctx context.Context, client *proxmox.Client, config, plan, state settings.Document) error {
 	k := r.Kind
-	if k.Facts {
+	if k.PutOnly {
 		_, err := k.make(ctx, client, config, plan) // Stating it again does both.
 		return err
 	}

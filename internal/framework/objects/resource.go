@@ -64,7 +64,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	ctx, cancel := framework.Bounded(ctx, plan.Timeouts().Create, r.Data.Timeouts.Create, &resp.Diagnostics)
 	defer cancel()
 
-	action := "make " + r.Kind.called(plan)
+	action := "create " + r.Kind.called(plan)
 	there, err := r.Kind.isTaken(ctx, client, plan, false)
 	if there && !r.Kind.IsAlways() {
 		r.Kind.addExists(&resp.Diagnostics, plan)
@@ -79,7 +79,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		r.Kind.addConflict(ctx, client, plan, err, &resp.Diagnostics)
 		return
 	}
-	lost := apierrors.IsLostAnswer(err) && r.Kind.Told == nil
+	lost := apierrors.IsLostAnswer(err) && r.Kind.KeepResponse == nil
 	if err != nil && (!lost || !r.Kind.holds(ctx, client, plan)) {
 		framework.AddError(&resp.Diagnostics, action, err)
 		return
@@ -87,16 +87,16 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	made := r.Kind.settle(ctx, client, plan, told, &resp.Diagnostics)
 	made.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 	framework.SetIdentity(ctx, resp.Identity, r.Kind.identity(made), &resp.Diagnostics)
-	framework.AddError(&resp.Diagnostics, "finish "+r.Kind.called(made), r.Kind.after(ctx, client, made))
-	if r.Kind.Told != nil {
-		framework.AddError(&resp.Diagnostics, "keep what Proxmox VE tells once of "+r.Kind.called(made), r.Kind.Told(made, told))
+	framework.AddError(&resp.Diagnostics, "finish creating "+r.Kind.called(made), r.Kind.after(ctx, client, made))
+	if r.Kind.KeepResponse != nil {
+		framework.AddError(&resp.Diagnostics, "save the secret of "+r.Kind.called(made), r.Kind.KeepResponse(made, told))
 	}
-	r.Kind.verify(ctx, client, made, &resp.Diagnostics)
+	r.Kind.inspect(ctx, client, made, &resp.Diagnostics)
 }
 
-func (k *Kind) verify(ctx context.Context, client *proxmox.Client, object settings.Document, diags *diag.Diagnostics) {
-	if k.Verify != nil && !diags.HasError() {
-		k.Verify(ctx, &Change{Client: client, Plan: object, Diags: diags, kind: k})
+func (k *Kind) inspect(ctx context.Context, client *proxmox.Client, object settings.Document, diags *diag.Diagnostics) {
+	if k.Inspect != nil && !diags.HasError() {
+		k.Inspect(ctx, &Change{Client: client, State: object, Diags: diags, kind: k})
 	}
 }
 
@@ -122,12 +122,12 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	})
 	switch {
 	case apierrors.IsUnavailable(err) && !imported:
-		framework.AddWarning(&resp.Diagnostics, "look at "+r.Kind.called(state)+"; its last known state is kept", err)
+		framework.AddWarning(&resp.Diagnostics, "read "+r.Kind.called(state)+"; its last known state is kept", err)
 	case err != nil:
-		framework.AddError(&resp.Diagnostics, "look at "+r.Kind.called(state), err)
+		framework.AddError(&resp.Diagnostics, "read "+r.Kind.called(state), err)
 	case !there && r.Kind.mayHide(ctx, client, state):
-		resp.Diagnostics.AddWarning("Nobody can tell whether there still is "+r.Kind.called(state),
-			"Proxmox VE lists it only to who may see it, and the token no longer has what it takes. The last known state is kept.")
+		resp.Diagnostics.AddWarning("Cannot tell whether "+r.Kind.called(state)+" still exists: the token lacks privileges",
+			"Proxmox VE hides it from a token without the privileges to manage it. Grant them again. The last known state is kept.")
 	case !there:
 		resp.State.RemoveResource(ctx)
 	default:
@@ -144,7 +144,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 // mayHide reports whether an object may be there though no list has it: PVE leaves out what the
 // token may not see, and some kinds are in lists alone.
 func (k *Kind) mayHide(ctx context.Context, client *proxmox.Client, state settings.Document) bool {
-	if !k.Facts && k.Calls == nil {
+	if !k.PutOnly && k.Calls == nil {
 		return false
 	}
 	var lacks diag.Diagnostics
@@ -165,17 +165,17 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 
 	err := r.changeOrRestore(ctx, client, config, plan, state)
 	if err != nil && (!apierrors.IsLostAnswer(err) || !r.Kind.holds(ctx, client, plan)) {
-		framework.AddError(&resp.Diagnostics, "change "+r.Kind.called(plan), err)
+		framework.AddError(&resp.Diagnostics, "update "+r.Kind.called(plan), err)
 		return
 	}
 	if err := r.Kind.after(ctx, client, plan); err != nil {
-		framework.AddError(&resp.Diagnostics, "finish the change of "+r.Kind.called(plan), err)
+		framework.AddError(&resp.Diagnostics, "finish updating "+r.Kind.called(plan), err)
 		return // The next plan shows the change again, and the next apply ends it.
 	}
 	changed := r.Kind.settle(ctx, client, plan, nil, &resp.Diagnostics)
 	changed.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 	framework.SetIdentity(ctx, resp.Identity, r.Kind.identity(changed), &resp.Diagnostics)
-	r.Kind.verify(ctx, client, changed, &resp.Diagnostics)
+	r.Kind.inspect(ctx, client, changed, &resp.Diagnostics)
 }
 
 // Delete deletes the object, unless somebody has changed it since it was last read: it may
@@ -200,7 +200,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	}
 	if changed := r.Kind.changedSince(state, r.Kind.read(state, found, false, &resp.Diagnostics)); len(changed) > 0 {
 		resp.Diagnostics.AddError("Cannot "+action+": it was changed since it was last read",
-			"Somebody has changed it, or has made another one of that name: "+strings.Join(changed, ", ")+". Nothing was deleted. Apply again: the plan then shows what there is.")
+			"It was changed or recreated outside Terraform: "+strings.Join(changed, ", ")+". Nothing was deleted. Apply again to plan with its current settings.")
 		return
 	}
 	allowed, _ := framework.GetPrivate[bool](ctx, req.Private, privateAllowed, &resp.Diagnostics)
@@ -208,7 +208,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		return
 	}
 	err = r.Kind.remove(ctx, client, state)
-	if apierrors.IsLostAnswer(err) || err != nil && r.Kind.Facts { // A fact may have gone with what it names.
+	if apierrors.IsLostAnswer(err) || err != nil && r.Kind.PutOnly { // A fact may have gone with what it names.
 		unfinished := r.Kind.awaitTasks(ctx, client)
 		if unfinished == nil {
 			unfinished = r.Kind.after(ctx, client, state)
@@ -228,7 +228,7 @@ const privateImported = "imported"
 // ImportState takes over an object that is there, by its id or its identity.
 func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	if r.Kind.IsAlways() {
-		resp.Diagnostics.AddError("There is nothing to import", "What it has is always there. An apply takes over what is configured, and nothing else.")
+		resp.Diagnostics.AddError("There is nothing to import for proxmox_"+r.Kind.Name, "These settings always exist. Apply the resource instead: it takes over the configured settings, and no others.")
 		return
 	}
 	values, ok := r.Kind.parseID(req.ID)
@@ -239,7 +239,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 		}
 	}
 	if !ok {
-		resp.Diagnostics.AddError("Not the id of a "+r.Kind.Noun, fmt.Sprintf("%q is not of the form %s.", req.ID, r.Kind.ID))
+		resp.Diagnostics.AddError("Invalid import id for proxmox_"+r.Kind.Name, fmt.Sprintf("%q is not of the form %s.", req.ID, r.Kind.ID))
 		return
 	}
 	for name, text := range values {
@@ -291,8 +291,8 @@ func (k *Kind) addConflict(ctx context.Context, client *proxmox.Client, plan set
 }
 
 func (k *Kind) addExists(diags *diag.Diagnostics, plan settings.Document) {
-	diags.AddAttributeError(path.Root(k.IDNames()[0]), fmt.Sprintf("The %s exists already", k.called(plan)),
-		"What exists is never taken over.\n\nWhere it is the one that is wanted, for instance since a run that made it was killed, import it with the address of this resource:\n"+
+	diags.AddAttributeError(path.Root(k.IDNames()[0]), fmt.Sprintf("Cannot create %s: it exists already", k.called(plan)),
+		"The provider never takes over an existing object.\n\nIf it is the one you want, for example because the run that created it was killed, import it with the address of this resource:\n"+
 			"  terraform import <address> '"+k.id(plan)+"'\n"+
-			"Where another resource had it, and is called otherwise now, a moved block says so. Otherwise choose another name.")
+			"If its resource was renamed, add a moved block. Otherwise choose another name.")
 }

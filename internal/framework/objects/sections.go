@@ -113,8 +113,8 @@ func (k *Kind) adjustOnce(ctx context.Context, client *proxmox.Client, config, p
 		if digest := found[section.digest()]; digest != "" {
 			params.Set("digest", digest)
 		}
-		if k.Sent != nil {
-			if err := k.Sent(ctx, client, params); err != nil {
+		if k.Encode != nil {
+			if err := k.Encode(ctx, client, params); err != nil {
 				return err
 			}
 		}

@@ -46,8 +46,8 @@ func (r *Resource) ValidateConfig(ctx context.Context, req resource.ValidateConf
 		}
 	}
 	if r.Kind.Types != nil && len(given) != 1 {
-		resp.Diagnostics.AddError("A "+r.Kind.Noun+" is of one type",
-			"Configure just one of "+strings.Join(r.Kind.Types, ", ")+". An empty object, as in `"+r.Kind.Types[0]+" = {}`, will do where it has nothing to say.")
+		resp.Diagnostics.AddError("Invalid "+r.Kind.shortNoun()+": it needs exactly one type",
+			"Configure exactly one of "+strings.Join(r.Kind.Types, ", ")+". An empty object, as in `"+r.Kind.Types[0]+" = {}`, is enough for a type without required attributes.")
 	}
 }
 
@@ -91,7 +91,7 @@ func replaced(g *settings.Group, at path.Path, types []string, planned, held map
 
 // documented is a copy of a group whose descriptions say what forces replacement.
 func (k *Kind) documented(g *settings.Group) *settings.Group {
-	consequence := " forces replacement: the " + k.Noun + " is destroyed and recreated."
+	consequence := " forces replacement: the " + k.shortNoun() + " is destroyed and recreated."
 	if k.IsAlways() {
 		consequence = " forces replacement of the resource."
 	}

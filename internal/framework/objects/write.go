@@ -26,14 +26,14 @@ func (k *Kind) make(ctx context.Context, client *proxmox.Client, config, plan se
 		return nil, k.adjust(ctx, client, config, plan, settings.Document{})
 	}
 	method, at := http.MethodPost, k.List
-	if k.Facts {
+	if k.PutOnly {
 		method = http.MethodPut
 		if err := k.noteFact(ctx, client, plan, true); err != nil {
 			return nil, err
 		}
 	}
-	if k.Made != "" {
-		at = k.Made
+	if k.CreatePath != "" {
+		at = k.CreatePath
 	}
 	params, err := k.params(ctx, client, at, nil, config, plan, settings.Document{})
 	if err != nil {
@@ -43,7 +43,7 @@ func (k *Kind) make(ctx context.Context, client *proxmox.Client, config, plan se
 		return nil, k.Calls.Write(ctx, client, plan, nil, params)
 	}
 	told, err := client.Objects.Change(ctx, method, at, k.names(plan), params)
-	if k.Told == nil || !apierrors.IsLostAnswer(err) || !k.holds(ctx, client, plan) {
+	if k.KeepResponse == nil || !apierrors.IsLostAnswer(err) || !k.holds(ctx, client, plan) {
 		return told, err
 	}
 	if err := k.remove(ctx, client, plan); err != nil {
@@ -63,7 +63,7 @@ func (k *Kind) change(ctx context.Context, client *proxmox.Client, config, plan,
 	for {
 		found, there, err := k.find(ctx, client, plan, false)
 		if err == nil && !there {
-			err = fmt.Errorf("the %s was deleted meanwhile: apply again to make it anew", k.Noun)
+			err = fmt.Errorf("the %s was deleted after the plan: apply again to recreate it", k.Noun)
 		}
 		if err != nil {
 			return err
@@ -72,13 +72,13 @@ func (k *Kind) change(ctx context.Context, client *proxmox.Client, config, plan,
 			return refused
 		}
 		params, err := k.params(ctx, client, k.Item, found, config, plan, state)
-		if err == nil && k.Apart != nil {
-			err = k.Apart(ctx, client, k.names(plan), params)
+		if err == nil && k.UpdateApart != nil {
+			err = k.UpdateApart(ctx, client, k.names(plan), params)
 		}
 		if err != nil || len(params) == 0 && k.Calls == nil {
 			return err
 		}
-		if k.Guarded && found["digest"] != "" && len(params) > 0 {
+		if k.HasDigest && found["digest"] != "" && len(params) > 0 {
 			params.Set("digest", found["digest"])
 		}
 		if k.Calls != nil {
@@ -108,7 +108,7 @@ func (k *Kind) remove(ctx context.Context, client *proxmox.Client, state setting
 		return k.Calls.Delete(ctx, client, state)
 	}
 	names := k.names(state)
-	if !k.Facts {
+	if !k.PutOnly {
 		if err := client.Objects.Delete(ctx, k.Item, names, nil); err != nil {
 			return err
 		}
@@ -151,7 +151,7 @@ func (k *Kind) params(ctx context.Context, client *proxmox.Client, at proxmox.Ob
 		if k.Calls == nil && isFixed(&k.Settings, key) {
 			continue
 		}
-		if k.Blank {
+		if k.UnsetByEmpty {
 			params.Set(key, k.defaultOf(key))
 		} else {
 			params.Add("delete", key)
@@ -167,12 +167,12 @@ func (k *Kind) params(ctx context.Context, client *proxmox.Client, at proxmox.Ob
 	for _, key := range k.Always {
 		params.Set(key, now[key])
 	}
-	for _, key := range k.Lines {
+	for _, key := range k.RepeatedKeys {
 		if key != "delete" && params.Has(key) {
 			params[key] = strings.Split(params.Get(key), "\n")
 		}
 	}
-	if deleted := params["delete"]; len(deleted) > 0 && !slices.Contains(k.Lines, "delete") {
+	if deleted := params["delete"]; len(deleted) > 0 && !slices.Contains(k.RepeatedKeys, "delete") {
 		params.Set("delete", strings.Join(deleted, ","))
 	}
 	for key := range k.names(plan) {
@@ -180,8 +180,8 @@ func (k *Kind) params(ctx context.Context, client *proxmox.Client, at proxmox.Ob
 			params.Del(key) // The path says it.
 		}
 	}
-	if k.Sent != nil {
-		return params, k.Sent(ctx, client, params)
+	if k.Encode != nil {
+		return params, k.Encode(ctx, client, params)
 	}
 	return params, nil
 }
@@ -204,9 +204,9 @@ func (k *Kind) settle(ctx context.Context, client *proxmox.Client, plan settings
 	}
 	found, there, err := k.find(ctx, client, plan, false)
 	if err == nil && !there {
-		err = fmt.Errorf("the %s is gone already", k.Noun)
+		err = fmt.Errorf("the %s no longer exists", k.Noun)
 	}
-	framework.AddWarning(diags, "look at "+k.called(plan)+", which the next refresh does", err)
+	framework.AddWarning(diags, "read "+k.called(plan)+" after the change; the next refresh tries again", err)
 	values := proxmox.Object{}
 	maps.Copy(values, found)
 	maps.Copy(values, told)
@@ -231,12 +231,12 @@ func (k *Kind) holds(ctx context.Context, client *proxmox.Client, plan settings.
 }
 
 // changedSince names the attributes of an object that somebody has changed since it was read.
-// What a set has lost by itself is nothing, see [Kind.Loses].
+// What a set has lost by itself is nothing, see [Kind.ShrinkingSets].
 func (k *Kind) changedSince(state, now settings.Document) []string {
 	return slices.DeleteFunc(union(differing(state, now), differing(now, state)), func(name string) bool {
 		before, _ := state.Values[name].(types.Set)
 		left, _ := now.Values[name].(types.Set)
-		return slices.Contains(k.Loses, name) && !slices.ContainsFunc(left.Elements(), func(item attr.Value) bool {
+		return slices.Contains(k.ShrinkingSets, name) && !slices.ContainsFunc(left.Elements(), func(item attr.Value) bool {
 			return !slices.ContainsFunc(before.Elements(), item.Equal)
 		})
 	})

@@ -39,7 +39,7 @@ func Load[T tfsdk.Config | tfsdk.Plan | tfsdk.State](ctx context.Context, from T
 		d.Values[name], err = load(ctx, typ, raw[name])
 	}
 	if err != nil {
-		diags.AddError("A guest cannot be read", "This is a bug in the provider: "+err.Error())
+		diags.AddError("Cannot decode the resource's data", "This is a bug in the provider: "+err.Error())
 	}
 	return d
 }
@@ -94,7 +94,7 @@ func (d Document) Save(ctx context.Context, to *tftypes.Value, diags *diag.Diagn
 		err = tftypes.ValidateValue(typ, raw)
 	}
 	if err != nil {
-		diags.AddError("A guest cannot be kept", "This is a bug in the provider: "+err.Error())
+		diags.AddError("Cannot encode the resource's data", "This is a bug in the provider: "+err.Error())
 		return
 	}
 	*to = tftypes.NewValue(typ, raw)

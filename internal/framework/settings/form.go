@@ -64,7 +64,7 @@ func (f Boolean) Parse(text string) (attr.Value, error) {
 	case "0", "off", "no", "false":
 		return types.BoolValue(false), nil
 	}
-	return nil, fmt.Errorf("%q is neither yes nor no", text)
+	return nil, fmt.Errorf("%q is not a boolean", text)
 }
 
 // Print writes PVE's text.

@@ -48,7 +48,7 @@ func (Integer) Unknown() attr.Value { return types.Int64Unknown() }
 func (Integer) Parse(text string) (attr.Value, error) {
 	number, err := strconv.ParseInt(text, 10, 64)
 	if err != nil {
-		return nil, fmt.Errorf("%q is no whole number", text)
+		return nil, fmt.Errorf("%q is not an integer", text)
 	}
 	return types.Int64Value(number), nil
 }
@@ -91,7 +91,7 @@ func (Number) Unknown() attr.Value { return types.Float64Unknown() }
 func (Number) Parse(text string) (attr.Value, error) {
 	number, err := strconv.ParseFloat(text, 64)
 	if err != nil {
-		return nil, fmt.Errorf("%q is no number", text)
+		return nil, fmt.Errorf("%q is not a number", text)
 	}
 	return types.Float64Value(number), nil
 }

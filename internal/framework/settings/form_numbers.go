@@ -42,7 +42,7 @@ func (Integers) Parse(text string) (attr.Value, error) {
 	for _, item := range codec.SplitList(text) {
 		number, err := strconv.ParseInt(item, 10, 64)
 		if err != nil {
-			return nil, fmt.Errorf("%q is no whole number", item)
+			return nil, fmt.Errorf("%q is not an integer", item)
 		}
 		numbers = append(numbers, number)
 	}
@@ -102,7 +102,7 @@ func (Priorities) Parse(text string) (attr.Value, error) {
 		name, priority, given := strings.Cut(item, ":")
 		number, err := strconv.ParseInt(priority, 10, 64)
 		if given && err != nil {
-			return nil, fmt.Errorf("%q has no whole number", item)
+			return nil, fmt.Errorf("%q has no integer", item)
 		}
 		priorities[name] = types.Int64Value(number)
 	}

@@ -21,7 +21,7 @@ type orNull struct {
 // ValidateInt64 checks a number.
 func (v orNull) ValidateInt64(ctx context.Context, req validator.Int64Request, resp *validator.Int64Response) {
 	if !req.ConfigValue.IsNull() && !req.ConfigValue.IsUnknown() && req.ConfigValue.ValueInt64() < 1 {
-		resp.Diagnostics.AddAttributeError(req.Path, "None is null", fmt.Sprintf("%s is %d. %s", req.Path, req.ConfigValue.ValueInt64(), v.instead))
+		resp.Diagnostics.AddAttributeError(req.Path, "Invalid value: must be at least 1; omit the attribute for none", fmt.Sprintf("%s is %d. %s", req.Path, req.ConfigValue.ValueInt64(), v.instead))
 		return
 	}
 	v.Int64.ValidateInt64(ctx, req, resp)
@@ -43,7 +43,7 @@ func (WholeMiB) ValidateFloat64(_ context.Context, req validator.Float64Request,
 	}
 	if mib := req.ConfigValue.ValueFloat64() * 1024; mib != math.Trunc(mib) {
 		resp.Diagnostics.AddAttributeError(req.Path, "Invalid size",
-			"A size in GiB must be whole MiB, such as 3.5: PVE's storages round what is not, and the plan would never be empty.")
+			"A size in GiB must be whole MiB, such as 3.5: Proxmox VE rounds any other size, and the plan would never be empty.")
 	}
 }
 

@@ -216,7 +216,7 @@ func TestSecret(t *testing.T) {
 		t.Errorf("another rotate_when does not make the token anew: %v", plan.Changes(t))
 	}
 	_, diagnostics := lab.Manage(t, "proxmox_user_token").Plan(t, protocol.Object{"user_id": "ann@pve", "name": "other", "secret_file": file + "/none/x"})
-	diagnostics.Single(t, "no folder for the token's secret")
+	diagnostics.Single(t, "directory of secret_file does not exist")
 
 	// With its user a token is gone, though PVE refuses to say so.
 	call{http.MethodDelete, "/access/users/ann@pve", nil}.make(t, lab)

@@ -17,11 +17,11 @@ import (
 )
 
 var acl = objects.Kind{
-	Name: "acl", Noun: "line of the access control", ID: "{principal}:{role}:{path}",
-	Doc: "A line of the access control: somebody has a role on a path. Lines that other resources or people have made are left alone. " +
-		"A token with privilege separation needs its own lines, and has no more rights than its user.",
-	List: aclPath, Item: aclPath, Facts: true, Blank: true, Always: []string{"path", "role", "principal"},
-	Seen: seenLine, Sent: sendLine, Check: checkACL, Guests: guestOfACL,
+	Name: "acl", Noun: "ACL entry", ID: "{principal}:{role}:{path}",
+	Doc: "Manages an ACL entry, which grants a role on a path to a user, an API token or a group.\n\nEntries that other resources or people have created are left alone. " +
+		"A token with privilege separation needs its own entries, and never has more privileges than its user.",
+	List: aclPath, Item: aclPath, PutOnly: true, UnsetByEmpty: true, Always: []string{"path", "role", "principal"},
+	Decode: seenLine, Encode: sendLine, Check: checkACL, Guests: guestOfACL,
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "path", Key: "path", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
@@ -29,7 +29,7 @@ var acl = objects.Kind{
 				Validators: []validator.String{framework.AccessPath()},
 				Formats:    []settings.Format{settings.Matching(`[\w./-]+`, "a path of ASCII letters, digits, dots, hyphens, underscores and slashes")},
 			},
-			Doc: "Where the role holds: `/`, `/vms/100`, `/pool/web`, `/storage/local`, `/nodes/pve1` …",
+			Doc: "The path on which the role is granted, such as `/`, `/vms/100`, `/pool/web`, `/storage/local` or `/nodes/pve1`.",
 		},
 		{
 			Name: "role", Key: "role", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
@@ -38,11 +38,11 @@ var acl = objects.Kind{
 		{
 			Name: "principal", Key: "principal", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
 			Form: settings.Text{Stored: userIDs, Formats: []settings.Format{userIDBytes}, Validators: []validator.String{framework.Principal()}},
-			Doc:  "Who has the role: a user such as `ann@pve`, a token such as `ann@pve!ci`, or a group such as `@ops`.",
+			Doc:  "Who is granted the role: a user such as `ann@pve`, a token such as `ann@pve!ci`, or a group such as `@ops`.",
 		},
 		{
 			Name: "propagate", Key: "propagate", Place: settings.Whole{}, Absent: types.BoolValue(true),
-			Form: settings.Boolean{}, Doc: "Whether the role also holds on all that lies below the path. Default: `true`.",
+			Form: settings.Boolean{}, Doc: "Whether the role also applies to all paths below this one.",
 		},
 	}},
 }

@@ -22,36 +22,36 @@ import (
 
 var acmeAccount = objects.Kind{
 	Name: "acme_account", Noun: "ACME account", ID: "{name}",
-	Doc: "An account at an authority that signs certificates by ACME, such as Let's Encrypt. Deleting it deactivates it there. " +
-		"Proxmox VE has `root@pam` alone manage accounts, signed in with its password, and no API token.",
-	List: "/cluster/acme/account", Item: "/cluster/acme/account/{name}", Brief: true,
-	Seen: seeAccount, Reconcile: reconcileAccount, Sent: sendAccount, Deletion: objects.Deletion{Warn: warnOfDeactivation},
+	Doc: "Manages an account at an ACME certificate authority, such as Let's Encrypt.\n\nDestroying it deactivates the account at the authority. " +
+		"Only `root@pam`, logged in with its password, can manage accounts; an API token cannot.",
+	List: "/cluster/acme/account", Item: "/cluster/acme/account/{name}", Lookup: objects.ItemAlways,
+	Decode: seeAccount, Reconcile: reconcileAccount, Encode: sendAccount, Deletion: objects.Deletion{Warn: warnOfDeactivation},
 	Check: checkAccount, Tasks: []string{"acmeregister", "acmeupdate", "acmedeactivate"},
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "name", Key: "name", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{Validators: []validator.String{configID}},
-			Doc: "The account's name. Nodes take the one called `default` where nothing else is said.",
+			Doc: "The account's name. Nodes use the account named `default` unless they are given another.",
 		},
 		{
 			Name: "contacts", Key: "contact", Place: settings.Whole{}, Source: settings.Required,
 			Form: settings.TextSet{Spelling: addressList.As(settings.OneLine, mailAddress), Validators: []validator.Set{setvalidator.SizeAtLeast(1)}},
-			Doc:  "The mail addresses to which the authority writes. Let's Encrypt does not return them, so that the state keeps what was last sent.",
+			Doc:  "The contact email addresses. Let's Encrypt does not return them, so the state keeps what was last sent.",
 		},
 		{
 			Name: "directory", Key: "directory", Place: settings.Whole{}, Fixed: true, Form: acmeURL, Absent: types.StringValue("https://acme-v02.api.letsencrypt.org/directory"),
-			Doc: "The URL of the authority's directory. Defaults to that of Let's Encrypt. Another one deactivates the account and registers a new one.",
+			Doc: "The URL of the authority's directory. Defaults to that of Let's Encrypt.",
 		},
 		{
 			Name: "terms_of_service", Key: "tos_url", Place: settings.Whole{}, Kept: true, Form: acmeURL,
 			Doc: "The URL of the authority's terms, if it has any: setting it accepts them. It is sent at creation only, and a later change leaves the account as it is.",
 		},
-		{Name: "eab_kid_wo", Key: "eab-kid", Place: settings.Whole{}, Source: settings.Secret, Form: settings.Text{}, Doc: "The id of the key that binds the account to one that there is at the authority (EAB)."},
-		{Name: "eab_hmac_key_wo", Key: "eab-hmac-key", Place: settings.Whole{}, Source: settings.Secret, Form: settings.Text{}, Doc: "That key."},
+		{Name: "eab_kid_wo", Key: "eab-kid", Place: settings.Whole{}, Source: settings.Secret, Form: settings.Text{}, Doc: "The key id for external account binding (EAB), which links the account to an existing one at the authority. Write-only."},
+		{Name: "eab_hmac_key_wo", Key: "eab-hmac-key", Place: settings.Whole{}, Source: settings.Secret, Form: settings.Text{}, Doc: "The HMAC key for external account binding. Write-only."},
 	}},
 }
 
 // configID is what PVE takes as a name in its configuration.
-var configID = stringvalidator.RegexMatches(regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9_-]+$`), "a name of letters, digits, hyphens and underscores, beginning with a letter")
+var configID = stringvalidator.RegexMatches(regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9_-]+$`), "must consist of letters, digits, hyphens and underscores, and begin with a letter")
 
 // addressList is how PVE takes mail addresses, and how an authority gives them back.
 var addressList = settings.Separated(",", ", ;\n")
@@ -100,29 +100,29 @@ func checkAccount(_ context.Context, c *objects.Change) {
 		c.Diags.AddError("Missing contact of the ACME account", "Put at least one email address into contacts.")
 	}
 	if !c.Client.IsRoot() {
-		c.Diags.AddError("Proxmox VE has root@pam alone manage ACME accounts",
-			"It takes its password, and refuses a token even of root. Sign in with username = \"root@pam\" and password for this resource, in a provider block of its own with an alias, "+
-				"or make the account with `pvenode acme account register` on a node. Certificates and plugins do without.")
+		c.Diags.AddError("Cannot manage an ACME account: only root@pam can, logged in with its password",
+			"Proxmox VE rejects every API token here, even one of root. Use a provider alias with username = \"root@pam\" and password for this resource, "+
+				"or create the account with `pvenode acme account register` on a node. Certificates and plugins do not need root.")
 	}
 }
 
 var acmePlugin = objects.Kind{
 	Name: "acme_plugin", Noun: "ACME plugin", ID: "{name}",
-	Doc: "How domains are proven to an authority that signs certificates by ACME: by an entry in their DNS, or by a web server of the node (`standalone`). " +
-		"A plugin `standalone` is always there.",
-	List: "/cluster/acme/plugins", Item: "/cluster/acme/plugins/{id}", Guarded: true, Types: []string{"dns", "standalone"},
-	Seen:  func(plugin proxmox.Object) { plugin["id"] = cmp.Or(plugin["plugin"], plugin["id"]) },
-	Hides: func(plugin proxmox.Object) bool { return plugin["plugin"] == "standalone" },
-	Sent:  sendPlugin,
+	Doc: "Manages an ACME challenge plugin, which validates domains by a DNS record (`dns`) or by a web server on the node (`standalone`).\n\n" +
+		"A plugin named `standalone` always exists.",
+	List: "/cluster/acme/plugins", Item: "/cluster/acme/plugins/{id}", HasDigest: true, Types: []string{"dns", "standalone"},
+	Decode:      func(plugin proxmox.Object) { plugin["id"] = cmp.Or(plugin["plugin"], plugin["id"]) },
+	HideInQuery: func(plugin proxmox.Object) bool { return plugin["plugin"] == "standalone" },
+	Encode:      sendPlugin,
 	Settings: settings.Group{
 		Settings: []settings.Setting{
 			{Name: "name", Key: "id", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{Validators: []validator.String{configID}}, Doc: "The plugin's name."},
-			{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether it is used. Default: `true`."},
-			{Name: "nodes", Key: "nodes", Place: settings.Whole{}, Form: settings.TextSet{Spelling: addressList.As(settings.OneLine, pluginNode)}, Doc: "The nodes that use it. Default: all."},
+			{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether the plugin is enabled."},
+			{Name: "nodes", Key: "nodes", Place: settings.Whole{}, Form: settings.TextSet{Spelling: addressList.As(settings.OneLine, pluginNode)}, Doc: "The nodes that use the plugin. Defaults to all nodes."},
 		},
 		Groups: []*settings.Group{
 			{
-				Name: "dns", Doc: "Proves a domain by an entry in its DNS.",
+				Name: "dns", Doc: "Validates a domain by a DNS record (DNS-01 challenge).",
 				Settings: []settings.Setting{
 					{
 						Name: "api", Key: "api", Place: settings.Whole{}, Source: settings.Required,
@@ -131,17 +131,17 @@ var acmePlugin = objects.Kind{
 					},
 					{
 						Name: "data_wo", Key: "data", Place: settings.Whole{}, Source: settings.Secret, Form: settings.Text{},
-						Doc: "What the API takes to sign in, a line for each: `CF_Token=…`. It is in no state and no plan. It is sent with a new plugin and when `data_wo_version` changes. " +
-							"Proxmox VE shows it to all who have Sys.Modify on `/`.",
+						Doc: "The credentials for the DNS API, one `KEY=value` in each line, such as `CF_Token=…`. Write-only: it is not stored in the state or the plan. It is sent with a new plugin and when `data_wo_version` changes. " +
+							"Proxmox VE shows it to everyone with `Sys.Modify` on `/`.",
 					},
-					{Name: "data_wo_version", Source: settings.Local, Form: settings.Integer{}, Doc: "Another number has `data_wo` sent again."},
+					{Name: "data_wo_version", Source: settings.Local, Form: settings.Integer{}, Doc: "Change it to send `data_wo` again."},
 					{
 						Name: "validation_delay_seconds", Key: "validation-delay", Place: settings.Whole{}, Form: settings.Integer{Most: 172800}, Absent: types.Int64Value(30),
-						Doc: "How long an entry takes to be known. Default: 30.",
+						Doc: "How long to wait for the DNS record to propagate before validation.",
 					},
 				},
 			},
-			{Name: "standalone", Doc: "Proves a domain by a web server on port 80 of the node.", Presence: true, Settings: []settings.Setting{}},
+			{Name: "standalone", Doc: "Validates a domain by a web server on port 80 of the node (HTTP-01 challenge).", Presence: true, Settings: []settings.Setting{}},
 		},
 	},
 }

@@ -24,20 +24,20 @@ import (
 
 var aptRepository = objects.Kind{
 	Name: "apt_repository", Noun: "package repository", ID: "{node}/{handle}",
-	Doc: "One of Proxmox's own package repositories on a node, switched on or off. Proxmox VE removes none, so that deleting the resource switches it off. " +
-		"New packages are not installed by it.",
-	List: repositoriesPath, Item: repositoriesPath, Uses: map[string]string{"node": "node"}, Check: checkRepository,
+	Doc: "Enables or disables one of the standard Proxmox APT repositories on a node.\n\nProxmox VE cannot remove a repository, so destroying the resource disables it. " +
+		"The resource installs no packages.",
+	List: repositoriesPath, Item: repositoriesPath, Scopes: map[string]string{"node": "node"}, Check: checkRepository,
 	Calls: &objects.Calls{Always: true, Read: readRepositories, Write: writeRepository, Delete: deleteRepository},
 	Settings: settings.Group{Settings: []settings.Setting{
 		nodeSetting,
 		{
 			Name: "handle", Key: "handle", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
 			Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
-			Doc:  "Proxmox VE's name of the repository: `enterprise`, which takes a subscription, `no-subscription` or `test`, and those of Ceph, such as `ceph-squid-no-subscription`.",
+			Doc:  "The repository's handle: `enterprise` (needs a subscription), `no-subscription`, `test`, or one for Ceph, such as `ceph-squid-no-subscription`.",
 		},
 		{
 			Name: "enabled", Key: "enabled", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true),
-			Doc: "Whether packages come from there. Default: `true`.",
+			Doc: "Whether the repository is enabled.",
 		},
 	}},
 }
@@ -135,7 +135,7 @@ func switchRepository(ctx context.Context, client *proxmox.Client, node, handle 
 			method, params = http.MethodPost, found.entry(handle, debianSuites[version.Major])
 		}
 		if params == nil {
-			return false, fmt.Errorf("the sources of node %s do not show where the package repository %q is switched on", node, handle)
+			return false, fmt.Errorf("cannot tell which APT source of node %s enables the package repository %q: disable it under Updates > Repositories of the node", node, handle)
 		}
 		params.Set("digest", found.digest)
 		_, err = client.Objects.Change(ctx, method, repositoriesPath, names, params)

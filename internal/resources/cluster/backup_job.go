@@ -20,14 +20,14 @@ import (
 )
 
 var backupJob = objects.Kind{
-	Name: "backup_job", Noun: "backup job", Loses: []string{"guests", "exclude"}, ID: "{id}",
-	Doc: "A job that backs guests up when it is due: those of `guests`, of a `pool`, or `all`. A job says nothing of backups that are there: they stay when it goes.",
+	Name: "backup_job", Noun: "backup job", ShrinkingSets: []string{"guests", "exclude"}, ID: "{id}",
+	Doc: "Manages a scheduled backup job for the guests in `guests`, in a `pool`, or for `all`.\n\nDestroying the job deletes no backups.",
 	// PVE makes up an id and does not tell which: a job that nobody can name is nobody's.
 	List: "/cluster/backup", Item: "/cluster/backup/{id}",
-	Uses: map[string]string{"storage": "storage", "pool": "pool"}, Check: checkBackupJob, Guests: guestsIn("guests", "exclude"),
+	Scopes: map[string]string{"storage": "storage", "pool": "pool"}, Check: checkBackupJob, Guests: guestsIn("guests", "exclude"),
 	// Some keys are refused without the storage.
 	Always: []string{"storage"},
-	Seen:   proxmox.Object.Properties, Sent: sendBackupJob,
+	Decode: proxmox.Object.Properties, Encode: sendBackupJob,
 	Settings: settings.Group{
 		Settings: []settings.Setting{
 			{
@@ -36,54 +36,54 @@ var backupJob = objects.Kind{
 			},
 			{
 				Name: "schedule", Key: "schedule", Place: settings.Whole{}, Source: settings.Required, Form: calendarEvent,
-				Doc: "When it is due, a calendar event of PVE's such as `02:30`, `mon..fri 22:00` or `sat 03:00`, in the nodes' time.",
+				Doc: "When the job runs, as a calendar event such as `02:30`, `mon..fri 22:00` or `sat 03:00`, in the time zone of the nodes.",
 			},
 			{
 				Name: "storage", Key: "storage", Place: settings.Whole{}, Source: settings.Required,
 				Form: settings.Text{Validators: []validator.String{framework.StorageName()}}, Doc: "The storage for the backups.",
 			},
-			{Name: "all", Key: "all", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Backs up all guests, those too that are made later."},
-			{Name: "exclude", Key: "exclude", Place: settings.Whole{}, Form: settings.Integers{}, Doc: "Ids of guests that are left out of `all`."},
+			{Name: "all", Key: "all", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether to back up all guests, including those created later."},
+			{Name: "exclude", Key: "exclude", Place: settings.Whole{}, Form: settings.Integers{}, Doc: "The VMIDs of guests to exclude from `all`."},
 			{
 				Name: "pool", Key: "pool", Place: settings.Whole{}, Doc: "The pool whose guests are backed up.",
 				Form: settings.Text{Validators: []validator.String{framework.PoolName()}},
 			},
-			{Name: "guests", Key: "vmid", Place: settings.Whole{}, Form: settings.Integers{}, Doc: "Ids of the guests that are backed up."},
+			{Name: "guests", Key: "vmid", Place: settings.Whole{}, Form: settings.Integers{}, Doc: "The VMIDs of the guests to back up."},
 			{
 				Name: "node", Key: "node", Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{framework.NodeName()}},
-				Doc: "The only node whose guests are backed up.",
+				Doc: "Restricts the job to the guests on this node.",
 			},
-			{Name: "enabled", Key: "enabled", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Doc: "Whether it runs at all. PVE's default is `true`."},
+			{Name: "enabled", Key: "enabled", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Doc: "Whether the job is enabled."},
 			{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: formatted(settings.Comment, settings.AtMost(512)), Doc: "What the job is for."},
 			{
 				Name: "mode", Key: "mode", Place: settings.Whole{}, Form: settings.Choice("snapshot", "suspend", "stop"), Absent: types.StringValue("snapshot"),
-				Doc: "What becomes of a running guest: it goes on (`snapshot`, PVE's default), is paused (`suspend`), or is shut down and started again (`stop`), which alone is sure to be consistent.",
+				Doc: "The backup mode for running guests: `snapshot` keeps them running, `suspend` pauses them, and `stop` shuts them down and starts them again. Only `stop` guarantees a consistent backup.",
 			},
 			{
 				Name: "compress", Key: "compress", Place: settings.Whole{}, Form: settings.Choice("0", "gzip", "lzo", "zstd"), Absent: types.StringValue("0"),
-				Doc: "How backups are compressed: `zstd`, `lzo`, `gzip`, or `0` for not, PVE's default. A Proxmox Backup Server does it by itself.",
+				Doc: "The compression: `zstd`, `lzo`, `gzip`, or `0` for none. Proxmox Backup Server always compresses by itself.",
 			},
 			{
 				Name: "notes_template", Key: "notes-template", Place: settings.Whole{}, Form: formatted(settings.OneLine|settings.Latin1, settings.AtMost(1024), notesTemplate),
 				Doc: "The notes of each backup, in which `{{guestname}}`, `{{vmid}}`, `{{node}}` and `{{cluster}}` are replaced. It is one line: a backslash and `n` stand for a line break, two backslashes for one.",
 			},
-			{Name: "protected", Key: "protected", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Keeps the backups from being deleted, by `retention` too."},
+			{Name: "protected", Key: "protected", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether the backups are protected from deletion, including by `retention`."},
 			{
 				Name: "repeat_missed", Key: "repeat-missed", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-				Doc: "Whether a run is made up for that was missed because the node was off.",
+				Doc: "Whether to run the job as soon as possible if it was missed while the node was off.",
 			},
 			{
 				Name: "notification_mode", Key: "notification-mode", Place: settings.Whole{}, Form: settings.Choice("auto", "legacy-sendmail", "notification-system"), Absent: types.StringValue("auto"),
-				Doc: "Who tells how it went: `notification-system`, `legacy-sendmail`, or `auto`, PVE's default, which is mail where the job has an address.",
+				Doc: "How results are reported: `notification-system`, `legacy-sendmail`, or `auto`, which sends email if the job has an address.",
 			},
 		},
 		Groups: []*settings.Group{
-			{Name: "retention", Settings: jobRetention(), Doc: "How many backups of each guest are kept, of those on the storage. Left out, the storage's own rule holds."},
+			{Name: "retention", Settings: jobRetention(), Doc: "How many backups of each guest to keep on the storage. Defaults to the retention of the storage."},
 			{
-				Name: "fleecing", Doc: "Where VMs write what changes during a backup, so that a slow storage for backups does not slow them down.",
+				Name: "fleecing", Doc: "Backup fleecing: VMs buffer changed blocks on a fast storage during a backup, so that a slow backup storage does not slow them down.",
 				Settings: []settings.Setting{
-					{Name: "enabled", Key: "fleecing", Place: settings.Prop{Name: "enabled"}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether it is done."},
-					{Name: "storage", Key: "fleecing", Place: settings.Prop{Name: "storage"}, Form: settings.Text{Validators: []validator.String{framework.StorageName()}}, Doc: "The storage for it: a fast one of the node's."},
+					{Name: "enabled", Key: "fleecing", Place: settings.Prop{Name: "enabled"}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether fleecing is enabled."},
+					{Name: "storage", Key: "fleecing", Place: settings.Prop{Name: "storage"}, Form: settings.Text{Validators: []validator.String{framework.StorageName()}}, Doc: "The storage for the fleecing images, preferably a fast local one. Required with `enabled`."},
 				},
 			},
 		},
@@ -109,13 +109,13 @@ func notesTemplate(template string) string {
 
 // retention is how many backups are kept.
 var retention = []settings.Setting{
-	kept("all", settings.Boolean{}, "Keeps all."),
-	kept("last", settings.Integer{}, "How many of the last ones."),
-	kept("hourly", settings.Integer{}, "The last one of how many hours."),
-	kept("daily", settings.Integer{}, "The last one of how many days."),
-	kept("weekly", settings.Integer{}, "The last one of how many weeks."),
-	kept("monthly", settings.Integer{}, "The last one of how many months."),
-	kept("yearly", settings.Integer{}, "The last one of how many years."),
+	kept("all", settings.Boolean{}, "Whether to keep all backups."),
+	kept("last", settings.Integer{}, "How many of the latest backups to keep."),
+	kept("hourly", settings.Integer{}, "For how many hours to keep the latest backup of each."),
+	kept("daily", settings.Integer{}, "For how many days to keep the latest backup of each."),
+	kept("weekly", settings.Integer{}, "For how many weeks to keep the latest backup of each."),
+	kept("monthly", settings.Integer{}, "For how many months to keep the latest backup of each."),
+	kept("yearly", settings.Integer{}, "For how many years to keep the latest backup of each."),
 }
 
 // jobRetention is the retention of a job, which PVE does not store as it was sent: false and 0 may get lost.
@@ -159,10 +159,10 @@ func checkBackupJob(_ context.Context, c *objects.Change) {
 		}
 	}
 	if ways > 1 || ways+unknown == 0 {
-		c.Diags.AddAttributeError(path.Root("guests"), "Which guests are backed up?", "Set one of guests, pool, and all = true.")
+		c.Diags.AddAttributeError(path.Root("guests"), "Invalid backup job: it needs exactly one selection of guests", "Set exactly one of guests, pool and all = true.")
 	}
 	if exclude := c.Plan.Values["exclude"]; !exclude.IsUnknown() && !isEmptySet(exclude) && !all.IsUnknown() && !settings.IsTrue(all) {
-		c.Diags.AddAttributeError(path.Root("exclude"), "Only of all guests some can be left out", "Set all = true, or leave exclude out.")
+		c.Diags.AddAttributeError(path.Root("exclude"), "Invalid backup job: exclude requires all = true", "Set all = true, or remove exclude.")
 	}
 	if fleecing := settings.Fields(c.Plan.Values["fleecing"]); settings.IsTrue(fleecing["enabled"]) && settings.IsNull(fleecing["storage"]) {
 		c.Diags.AddAttributeError(path.Root("fleecing"), "Missing storage for fleecing", "Set fleecing.storage, or enabled = false.")

@@ -33,9 +33,9 @@ func TestBackupJobs(t *testing.T) {
 		change protocol.Object
 		want   string
 	}{
-		{protocol.Object{"pool": nil}, "Set one of guests, pool, and all = true"},
-		{protocol.Object{"all": true}, "Set one of guests, pool, and all = true"},
-		{protocol.Object{"exclude": []any{100}}, "Only of all guests some can be left out"},
+		{protocol.Object{"pool": nil}, "Set exactly one of guests, pool and all = true"},
+		{protocol.Object{"all": true}, "Set exactly one of guests, pool and all = true"},
+		{protocol.Object{"exclude": []any{100}}, "exclude requires all = true"},
 	} {
 		_, diagnostics := lab.Manage(t, "proxmox_backup_job").Plan(t, with(backupCourse.config, test.change))
 		diagnostics.Single(t, test.want)

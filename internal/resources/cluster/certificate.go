@@ -29,11 +29,11 @@ import (
 
 var certificate = objects.Kind{
 	Name: "certificate", Noun: "certificate of node", ID: "{node}",
-	Doc: "The certificate that a node shows to browsers and API clients instead of the one that the cluster signs: uploaded, or ordered by ACME. " +
-		"Without it the node goes back to that. Its API restarts with each change. " +
+	Doc: "Manages the TLS certificate of a node's web interface and API, either uploaded or ordered by ACME.\n\n" +
+		"Destroying it returns the node to the certificate that the cluster's CA has signed. Each change restarts the node's API. " +
 		"If this node is the provider's endpoint, the provider has to trust the new certificate, and after a destroy the cluster's again: " +
-		"`ca_file` and `ca_pem` replace the system's authorities, and `tls_fingerprint` pins certificates. The plan warns where these settings do not cover what comes.",
-	List: certificatesPath, Item: certificatesPath, Uses: map[string]string{"node": "node"}, Types: []string{"uploaded", "acme"},
+		"`ca_file` and `ca_pem` replace the system's authorities, and `tls_fingerprint` pins certificates. The plan warns if these settings would reject the next certificate.",
+	List: certificatesPath, Item: certificatesPath, Scopes: map[string]string{"node": "node"}, Types: []string{"uploaded", "acme"},
 	Calls: &objects.Calls{Read: readCertificates, Write: writeCertificate, Delete: deleteCertificate}, Check: checkCertificate, Tasks: []string{"acmenewcert"},
 	Reconcile: reconcileCertificate, Deletion: objects.Deletion{Warn: warnOfFallback},
 	Settings: settings.Group{
@@ -41,31 +41,31 @@ var certificate = objects.Kind{
 			nodeSetting,
 			{
 				Name: "fingerprint", Key: "fingerprint", Place: settings.Whole{}, Source: settings.Reported, Form: settings.Text{},
-				Doc: "The certificate's SHA-256 fingerprint, as `tls_fingerprint` of the provider takes it.",
+				Doc: "The certificate's SHA-256 fingerprint, in the format of the provider's `tls_fingerprint`.",
 			},
 		},
 		Groups: []*settings.Group{
 			{
-				Name: "uploaded", Doc: "A certificate that you have.",
+				Name: "uploaded", Doc: "A certificate of your own to upload.",
 				Settings: []settings.Setting{
 					{Name: "certificate", Source: settings.Local, Form: settings.Text{Validators: []validator.String{certificateAlone}}, Doc: "The certificate in PEM, with the chain that leads to its authority and without its key. Required."},
 					{
 						Name: "private_key_wo", Key: "key", Place: settings.Whole{}, Source: settings.Secret, Form: settings.Text{Validators: []validator.String{framework.PrivateKey()}},
-						Doc: "Its private key in PEM, without a passphrase, which is in no state and no plan. It is sent with a new resource and when `private_key_wo_version` changes.",
+						Doc: "Its private key in PEM, without a passphrase, write-only: it is not stored in the state or the plan. It is sent with a new resource and when `private_key_wo_version` changes.",
 					},
-					{Name: "private_key_wo_version", Source: settings.Local, Form: settings.Integer{}, Doc: "Another number has `private_key_wo` sent again: change it with a certificate that has a new key."},
+					{Name: "private_key_wo_version", Source: settings.Local, Form: settings.Integer{}, Doc: "Change it to send `private_key_wo` again, such as with a certificate that has a new key."},
 				},
 			},
 			{
-				Name: "acme", Doc: "A certificate that the node orders by ACME, and renews by itself before it ends.",
+				Name: "acme", Doc: "A certificate that the node orders by ACME, and renews automatically before it expires.",
 				Settings: []settings.Setting{
 					{
 						Name: "account", Key: "account", Place: settings.Whole{}, Form: settings.Text{Formats: []settings.Format{configName}}, Absent: types.StringValue("default"),
-						Doc: "The ACME account that orders it. Default: `default`.",
+						Doc: "The ACME account that orders it.",
 					},
 					{
 						Name: "domains", Key: "domains", Place: settings.Whole{}, Source: settings.Required, Form: settings.Items{Of: &certificateDomain, Validators: atLeastOne},
-						Doc: "The domains that it is for, six at most.",
+						Doc: "The certificate's domains, six at most.",
 					},
 				},
 			},
@@ -80,10 +80,10 @@ var certificateAlone = framework.NoPrivateKey("Give the certificates alone here,
 var certificateDomain = settings.Group{Settings: []settings.Setting{
 	checked(settings.Setting{
 		Name: "domain", Place: settings.Prop{Name: "domain", Bare: true}, Source: settings.Required, Form: settings.Text{Fold: strings.ToLower, Validators: []validator.String{notBlank}},
-		Doc: "The domain. Proxmox VE orders no wildcards.",
+		Doc: "The domain. Proxmox VE cannot order wildcard certificates.",
 	}, settings.Matching(`[a-zA-Z0-9][\w-]*(\.[a-zA-Z0-9][\w-]*)+`, "a domain with a dot, in ASCII and without a wildcard")),
-	checked(optional("plugin", "plugin", "The `proxmox_acme_plugin` that proves it. Defaults to a web server on port 80 of the node."), configName),
-	checked(optional("alias", "alias", "Another domain, in whose DNS it is proven."), settings.Matching(`\w[\w-]*(\.\w[\w-]*)+`, "a domain with a dot, in ASCII")),
+	checked(optional("plugin", "plugin", "The `proxmox_acme_plugin` that validates the domain. Defaults to a web server on port 80 of the node."), configName),
+	checked(optional("alias", "alias", "An alias domain, in whose DNS the challenge is answered."), settings.Matching(`\w[\w-]*(\.\w[\w-]*)+`, "a domain with a dot, in ASCII")),
 }}
 
 const (
@@ -127,7 +127,7 @@ func fingerprintOf(chain string) string {
 func checkCertificate(ctx context.Context, c *objects.Change) {
 	domains, _ := settings.Fields(c.Plan.Values["acme"])["domains"].(types.Set)
 	if len(domains.Elements()) > mostDomains {
-		c.Diags.AddAttributeError(path.Root("acme").AtName("domains"), "Too many domains", fmt.Sprintf("Proxmox VE takes %d.", mostDomains))
+		c.Diags.AddAttributeError(path.Root("acme").AtName("domains"), "Too many domains for an ACME certificate", fmt.Sprintf("Proxmox VE accepts at most %d.", mostDomains))
 	}
 	warnOfOrder(ctx, c)
 	uploaded := settings.Fields(c.Plan.Values["uploaded"])

@@ -20,10 +20,10 @@ var theCluster = types.StringValue("cluster")
 
 var clusterOptions = objects.Kind{
 	Name: "cluster_options", Noun: "options of the", ID: "{id}",
-	Doc: "Options of the whole cluster (Datacenter, Options). They are always there: only what is configured here is looked at and changed. " +
-		"What is no longer configured returns to PVE's default, and so does all that was when the resource is destroyed. Several resources may have different ones.",
+	Doc: "Manages options of the cluster (Datacenter > Options).\n\nOnly the configured options are read and changed. " +
+		"Removing an option, or destroying the resource, resets it to the default of Proxmox VE. Several resources can manage different options.",
 	Sections: []objects.Section{{Path: "/cluster/options"}},
-	Seen: func(options proxmox.Object) {
+	Decode: func(options proxmox.Object) {
 		options.Properties()
 		options["registered-tags"] = strings.ReplaceAll(options["registered-tags"], "\n", ";")
 	},
@@ -33,51 +33,51 @@ var clusterOptions = objects.Kind{
 			{Name: "id", Key: "id", Place: settings.Whole{}, Source: settings.Reported, Absent: theCluster, Form: settings.Text{}, Doc: "Always `cluster`."},
 			option("console", settings.Choice("vv", "html5", "xtermjs"), "The console that opens by default."),
 			option("description", formatted(settings.NotZero, settings.AtMost(64<<10)), "The notes of the cluster."),
-			option("email_from", formatted(settings.OneLine|settings.ASCII, mailAddress), "The sender of PVE's mails."),
-			option("http_proxy", formatted(settings.OneLine|settings.Bytes, settings.Matching(`http://.*`, "a URL that begins with http://")), "The proxy that PVE loads updates and images through, such as `http://proxy.example.com:3128`."),
-			option("keyboard", formatted(settings.OneLine, settings.Matching(`[a-z]{2}(-[a-z]{2})?`, `a layout such as "de" or "en-us"`)), "The keyboard of VMs in the console, such as `de` or `en-us`."),
+			option("email_from", formatted(settings.OneLine|settings.ASCII, mailAddress), "The sender address of emails from Proxmox VE."),
+			option("http_proxy", formatted(settings.OneLine|settings.Bytes, settings.Matching(`http://.*`, "a URL that begins with http://")), "The HTTP proxy for downloads of updates and images, such as `http://proxy.example.com:3128`."),
+			option("keyboard", formatted(settings.OneLine, settings.Matching(`[a-z]{2}(-[a-z]{2})?`, `a layout such as "de" or "en-us"`)), "The keyboard layout of VM consoles, such as `de` or `en-us`."),
 			option("language", formatted(settings.OneLine, settings.Matching(`[a-z]{2,3}(_[A-Z]{2})?`, `a language such as "de" or "pt_BR"`)), "The language of the web interface."),
-			option("mac_prefix", settings.Text{Stored: settings.NotEmpty, Fold: strings.ToUpper, Formats: []settings.Format{macPrefix}}, "What new MAC addresses begin with. PVE's default is `BC:24:11`."),
-			option("max_workers", settings.Integer{Least: 1}, "How many guests are migrated or stopped at once when a node is."),
+			option("mac_prefix", settings.Text{Stored: settings.NotEmpty, Fold: strings.ToUpper, Formats: []settings.Format{macPrefix}}, "The prefix of generated MAC addresses. Defaults to `BC:24:11`."),
+			option("max_workers", settings.Integer{Least: 1}, "How many guests a bulk action on a node, such as migrating or stopping all, handles at once."),
 			{
 				Name: "registered_tags", Key: "registered-tags", Place: settings.Whole{}, Form: settings.TextSet{Spelling: settings.TagList, Validators: []validator.Set{setvalidator.ValueStringsAre(framework.Tag())}},
-				Doc: "Tags that only those may give to guests who may change these options.",
+				Doc: "Tags that only users with `Sys.Modify` on `/` can set on guests.",
 			},
 		},
 		Groups: []*settings.Group{
 			{Name: "migration", Doc: "How guests are migrated.", Settings: transport("migration", "")},
 			{Name: "replication", Doc: "How volumes are replicated, from PVE 9 on.", Settings: transport("replication", "9.0")},
-			{Name: "next_id", Doc: "Where PVE looks for the id of a new guest. This provider looks in its own `vmid_range`.", Settings: []settings.Setting{
-				property("next-id", "lower", settings.Integer{Least: framework.MinVMID}, "The lowest id. PVE's default is 100."),
-				property("next-id", "upper", settings.Integer{Least: framework.MinVMID}, "The id before which it ends. PVE's default is 1000000."),
+			{Name: "next_id", Doc: "The range from which Proxmox VE suggests VMIDs. The provider uses its own `vmid_range` instead.", Settings: []settings.Setting{
+				property("next-id", "lower", settings.Integer{Least: framework.MinVMID}, "The lowest VMID, inclusive. Defaults to `100`."),
+				property("next-id", "upper", settings.Integer{Least: framework.MinVMID}, "The upper limit, exclusive. Defaults to `1000000`."),
 			}},
-			{Name: "ha", Doc: "The HA manager.", Settings: []settings.Setting{
-				property("ha", "shutdown_policy", settings.Choice("freeze", "failover", "conditional", "migrate"), "What becomes of guests under HA when their node is shut down. PVE's default is `conditional`."),
+			{Name: "ha", Doc: "Settings of the HA manager.", Settings: []settings.Setting{
+				property("ha", "shutdown_policy", settings.Choice("freeze", "failover", "conditional", "migrate"), "What happens to HA-managed guests when their node shuts down. Defaults to `conditional`."),
 			}},
 			{Name: "crs", Doc: "How the HA manager chooses nodes.", Settings: []settings.Setting{
-				property("crs", "ha", settings.Choice("basic", "static", "dynamic"), "By what: the number of guests (`basic`, PVE's default), what is configured for them (`static`), or what they use (`dynamic`, from PVE 9 on)."),
-				property("crs", "ha-rebalance-on-start", settings.Boolean{}, "Whether it chooses anew when a guest starts."),
+				property("crs", "ha", settings.Choice("basic", "static", "dynamic"), "The scheduler: `basic` balances the number of guests, `static` their configured CPU and memory, and `dynamic` (Proxmox VE 9 or later) their actual usage. Defaults to `basic`."),
+				property("crs", "ha-rebalance-on-start", settings.Boolean{}, "Whether to choose the best node again whenever a guest starts."),
 			}},
-			{Name: "bandwidth_kib", Doc: "How much is copied in a second at most, in KiB.", Settings: []settings.Setting{
-				property("bwlimit", "default", settings.Number{}, "Where nothing else is said."), property("bwlimit", "clone", settings.Number{}, "Clones of volumes."),
-				property("bwlimit", "migration", settings.Number{}, "Migrations."), property("bwlimit", "move", settings.Number{}, "Volumes that move to another storage."),
-				property("bwlimit", "restore", settings.Number{}, "Backups that are restored."),
+			{Name: "bandwidth_kib", Doc: "Bandwidth limits in KiB/s.", Settings: []settings.Setting{
+				property("bwlimit", "default", settings.Number{}, "The limit for operations without one of their own."), property("bwlimit", "clone", settings.Number{}, "The limit for cloning disks."),
+				property("bwlimit", "migration", settings.Number{}, "The limit for migrations."), property("bwlimit", "move", settings.Number{}, "The limit for moving disks to another storage."),
+				property("bwlimit", "restore", settings.Number{}, "The limit for restoring backups."),
 			}},
 			{Name: "tag_style", Doc: "How tags are shown.", Settings: []settings.Setting{
-				property("tag-style", "shape", settings.Choice("full", "circle", "dense", "none"), "Their shape in the tree."),
-				property("tag-style", "ordering", settings.Choice("config", "alphabetical"), "Their order."),
-				property("tag-style", "case-sensitive", settings.Boolean{}, "Whether tags differ by case."),
-				property("tag-style", "color-map", settings.TextSet{Spelling: settings.SemicolonList.As(settings.OneLine, tagColors)}, "Their colours, each as the tag, the background and maybe the text: `prod:ff0000:ffffff`."),
+				property("tag-style", "shape", settings.Choice("full", "circle", "dense", "none"), "The shape of tags in the resource tree."),
+				property("tag-style", "ordering", settings.Choice("config", "alphabetical"), "The order of tags: as in the guest's `config`, or `alphabetical`."),
+				property("tag-style", "case-sensitive", settings.Boolean{}, "Whether tags are case-sensitive."),
+				property("tag-style", "color-map", settings.TextSet{Spelling: settings.SemicolonList.As(settings.OneLine, tagColors)}, "Tag colours, each as tag, background colour and optional text colour: `prod:ff0000:ffffff`."),
 			}},
-			{Name: "user_tag_access", Doc: "Which tags users may give who may not change these options.", Settings: []settings.Setting{
-				property("user-tag-access", "user-allow", settings.Choice("none", "list", "existing", "free"), "Any (`free`, PVE's default), those that are there (`existing`) or in the list, those in the `list`, or `none`."),
-				property("user-tag-access", "user-allow-list", settings.TextSet{Spelling: settings.SemicolonList.As(settings.OneLine, plainTag)}, "The list."),
+			{Name: "user_tag_access", Doc: "Which tags users without `Sys.Modify` on `/` can set.", Settings: []settings.Setting{
+				property("user-tag-access", "user-allow", settings.Choice("none", "list", "existing", "free"), "`free` allows any tag, `existing` those in use or in `user_allow_list`, `list` only those in `user_allow_list`, and `none` no tag. Defaults to `free`."),
+				property("user-tag-access", "user-allow-list", settings.TextSet{Spelling: settings.SemicolonList.As(settings.OneLine, plainTag)}, "The tags that users can set in the modes `list` and `existing`."),
 			}},
-			{Name: "webauthn", Doc: "The second factor by WebAuthn.", Settings: []settings.Setting{
-				property("webauthn", "rp", formatted(settings.OneLine|settings.Latin1), "The relying party: a name that is shown."),
-				property("webauthn", "origin", formatted(settings.OneLine|settings.Latin1), "The URL that users open."),
-				property("webauthn", "id", formatted(settings.OneLine|settings.Latin1), "The domain in that. Another one makes all keys useless."),
-				property("webauthn", "allow-subdomains", settings.Boolean{}, "Whether domains within it are fine. PVE's default is `true`."),
+			{Name: "webauthn", Doc: "Settings of WebAuthn two-factor authentication.", Settings: []settings.Setting{
+				property("webauthn", "rp", formatted(settings.OneLine|settings.Latin1), "The display name of the relying party."),
+				property("webauthn", "origin", formatted(settings.OneLine|settings.Latin1), "The origin: the URL of the web interface that users open."),
+				property("webauthn", "id", formatted(settings.OneLine|settings.Latin1), "The relying party id: the domain of that URL. Changing it invalidates all registered keys."),
+				property("webauthn", "allow-subdomains", settings.Boolean{}, "Whether the origin can be a subdomain. Defaults to `true`."),
 			}},
 		},
 	},
@@ -110,9 +110,9 @@ func transport(key, since string) []settings.Setting {
 	return []settings.Setting{
 		{
 			Name: "network", Key: key, Place: sendingNetwork{settings.Prop{Name: "network", Head: &typ}}, Form: formatted(settings.OneLine, sendingCIDR), Since: since,
-			Doc: "The network that it takes, such as `10.0.0.0/24`.",
+			Doc: "The network to use, such as `10.0.0.0/24`.",
 		},
-		{Name: "type", Key: key, Place: typ, Since: since, Form: settings.Choice("secure", "insecure"), Doc: "`secure`, PVE's default, by SSH, or `insecure`, which is faster and can be read on its way."},
+		{Name: "type", Key: key, Place: typ, Since: since, Form: settings.Choice("secure", "insecure"), Doc: "`secure` uses an SSH tunnel; `insecure` is faster and not encrypted. Defaults to `secure`."},
 	}
 }
 

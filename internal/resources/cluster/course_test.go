@@ -275,7 +275,7 @@ func TestKilled(t *testing.T) {
 		settle(t, lab, lab.Manage(t, c.kind), c.config)
 		lab.NextRun(t)
 		_, diagnostics := lab.Manage(t, c.kind).Plan(t, c.config)
-		diagnostics.Single(t, "a run that made it was killed", c.id)
+		diagnostics.Single(t, "the run that created it was killed", c.id)
 		imported, diagnostics := lab.Import(t, c.kind, c.id, nil)
 		if len(diagnostics) != 0 {
 			t.Fatal(diagnostics)
@@ -359,7 +359,7 @@ func TestRefreshTogether(t *testing.T) {
 		one, hundred := refresh(1), refresh(100)
 		t.Logf("%s: %d calls for one, %d for a hundred", c.kind, one, hundred)
 		i := slices.IndexFunc(cluster.Kinds(), func(k *objects.Kind) bool { return "proxmox_"+k.Name == c.kind })
-		if kind := cluster.Kinds()[i]; !kind.Brief && kind.Calls == nil && hundred > one {
+		if kind := cluster.Kinds()[i]; kind.Lookup != objects.ItemAlways && kind.Calls == nil && hundred > one {
 			t.Errorf("one takes %d calls, and a hundred %d", one, hundred)
 		}
 		settle(t, lab, object, nil)

@@ -169,7 +169,7 @@ func TestBackupJobIsComparedAsPVEStoresIt(t *testing.T) {
 	}
 	for says, change := range map[string]o{
 		"no number above 0": {"retention": o{"keep_daily": 0}}, "Conflicting retention": {"retention": o{"keep_all": true, "keep_daily": 7}},
-		"Missing storage for fleecing": {"fleecing": o{"enabled": true}}, "Which guests": {"all": nil, "guests": []any{}},
+		"Missing storage for fleecing": {"fleecing": o{"enabled": true}}, "exactly one selection": {"all": nil, "guests": []any{}},
 		"contains {{name}}": {"notes_template": "{{name}}"}, "calendar event": {"schedule": "every night"},
 	} {
 		_, diagnostics := job.Plan(t, with(base, change))

@@ -14,9 +14,9 @@ import (
 
 var group = objects.Kind{
 	Name: "group", Noun: "group", Plural: "groups", ID: "{name}",
-	Doc: "A group of users, who have the rights that are given to the group. Who is in it is said by each `proxmox_user`. " +
-		"With a group go its rights and memberships; the users stay.",
-	List: "/access/groups", Item: "/access/groups/{groupid}", ByItem: true, Blank: true,
+	Doc: "Manages a group of users, whose members get the permissions granted to the group.\n\nSet membership with `groups` of `proxmox_user`. " +
+		"Destroying a group deletes its ACL entries and memberships, but no users.",
+	List: "/access/groups", Item: "/access/groups/{groupid}", Lookup: objects.ItemOnChange, UnsetByEmpty: true,
 	Deletion: objects.Deletion{Warn: checkGroupDeletion},
 	Settings: settings.Group{Settings: []settings.Setting{
 		{

@@ -23,51 +23,51 @@ import (
 )
 
 var haRule = objects.Kind{
-	Name: "ha_rule", Noun: "HA rule", Loses: []string{"guests"}, ID: "{name}",
-	Doc: "A rule that the HA manager keeps when it chooses nodes for guests: on which `nodes` they run, or by `affinity` whether they run together. " +
-		"The guests have to be under HA: see `ha` of `proxmox_vm` and `proxmox_container`. PVE refuses rules that contradict each other.",
-	List: "/cluster/ha/rules", Item: "/cluster/ha/rules/{rule}", Guarded: true, Always: []string{"type"},
-	Since: 9, Instead: "It has HA groups: see proxmox_ha_group.",
-	Seen: seeRule, Sent: sendRule, Check: checkRule, Guests: guestsIn("guests"),
+	Name: "ha_rule", Noun: "HA rule", ShrinkingSets: []string{"guests"}, ID: "{name}",
+	Doc: "Manages an HA rule, which sets the `nodes` that guests run on, or by `affinity` whether they run together.\n\nIt needs Proxmox VE 9 or later. " +
+		"The guests must be HA-managed: see `ha` of `proxmox_vm` and `proxmox_container`. Proxmox VE rejects rules that contradict each other.",
+	List: "/cluster/ha/rules", Item: "/cluster/ha/rules/{rule}", HasDigest: true, Always: []string{"type"},
+	Versions: objects.Versions{Since: 9, Instead: "Use proxmox_ha_group instead."},
+	Decode:   seeRule, Encode: sendRule, Check: checkRule, Guests: guestsIn("guests"),
 	Settings: settings.Group{Arrange: arrangeRule, Settings: []settings.Setting{
 		haName("rule", "The rule's name."),
 		{
 			Name: "guests", Key: "resources", Place: settings.Whole{}, Source: settings.Required,
-			Form: settings.Integers{Validators: []validator.Set{setvalidator.SizeAtLeast(1)}}, Doc: "Ids of the guests that it is for.",
+			Form: settings.Integers{Validators: []validator.Set{setvalidator.SizeAtLeast(1)}}, Doc: "The VMIDs of the guests that the rule applies to.",
 		},
-		haNodes("The nodes that the guests run on, by name, with their priorities: as `{ pve1 = 2, pve2 = 1 }` on `pve1`, and on `pve2` while that is away. Nodes of one priority are alike. " +
-			"A guest can be in one such rule only, and where it has an affinity, too, all nodes are of one priority."),
+		haNodes("The nodes that the guests run on, with their priorities. With `{ pve1 = 2, pve2 = 1 }` they run on `pve1`, and on `pve2` while `pve1` is down. Nodes of equal priority are interchangeable. " +
+			"A guest can be in only one node rule. If it is also in an affinity rule, all nodes must have the same priority."),
 		{
 			Name: "strict", Key: "strict", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			Doc: "Whether the guests are stopped rather than run on other nodes than these. PVE's default is `false`.",
+			Doc: "Whether the guests are stopped if none of these nodes is available, instead of running on another.",
 		},
 		{
 			Name: "affinity", Key: "affinity", Place: settings.Whole{},
 			Form: settings.Text{Words: affinities, Validators: []validator.String{stringvalidator.OneOf(affinities...), stringvalidator.ExactlyOneOf(path.MatchRoot("nodes"))}},
-			Doc:  "`positive` keeps the guests on one node, `negative` each on another. PVE rather leaves one stopped than to break it.",
+			Doc:  "`positive` keeps the guests on the same node, `negative` on separate nodes. Proxmox VE leaves a guest stopped rather than break the rule. Switching between `affinity` and `nodes` forces replacement.",
 		},
-		{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether the rule holds. PVE's default is `true`."},
+		{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether the rule is enabled."},
 		haComment(ruleComment),
-		{Name: "type", Key: "type", Place: settings.Whole{}, Source: settings.Reported, Fixed: true, Form: settings.Text{}, Doc: "What PVE calls such a rule: `node-affinity` or `resource-affinity`."},
+		{Name: "type", Key: "type", Place: settings.Whole{}, Source: settings.Reported, Fixed: true, Form: settings.Text{}, Doc: "The rule's type in Proxmox VE: `node-affinity` or `resource-affinity`."},
 	}},
 }
 
 var haGroup = objects.Kind{
 	Name: "ha_group", Noun: "HA group", ID: "{name}",
-	Doc:  "A group of nodes that guests under HA run on, in PVE 8: a guest joins it by `ha = { group = … }`. PVE 9 has made rules of groups, which are `proxmox_ha_rule`.",
-	List: "/cluster/ha/groups", Item: "/cluster/ha/groups/{group}", Guarded: true,
-	Until: 8, Instead: "It has made rules of its groups: replace this resource by a proxmox_ha_rule, and import the rule that PVE has made.",
-	Check: checkHAGroup, Deletion: objects.Deletion{UsedBy: guestsOfHAGroup},
+	Doc:  "Manages an HA group of Proxmox VE 8: the nodes that HA-managed guests run on.\n\nA guest joins it with `ha = { group = … }`. Proxmox VE 9 converts groups to rules: see `proxmox_ha_rule`.",
+	List: "/cluster/ha/groups", Item: "/cluster/ha/groups/{group}", HasDigest: true,
+	Versions: objects.Versions{Until: 8, Instead: "The upgrade has converted groups to rules: replace this resource with a proxmox_ha_rule, and import the converted rule."},
+	Check:    checkHAGroup, Deletion: objects.Deletion{UsedBy: guestsOfHAGroup},
 	Settings: settings.Group{Settings: []settings.Setting{
 		haName("group", "The group's name."),
-		haNodes("The nodes, by name, with their priorities: guests run on the nodes that are there with the highest one."),
+		haNodes("The nodes with their priorities. Guests run on the available nodes with the highest priority."),
 		{
 			Name: "restricted", Key: "restricted", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			Doc: "Whether the guests are stopped rather than run on other nodes than these. PVE's default is `false`.",
+			Doc: "Whether the guests are stopped if none of these nodes is available, instead of running on another.",
 		},
 		{
 			Name: "failback", Key: "nofailback", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true),
-			Doc: "Whether a guest moves to a node of a higher priority once that is there again. PVE's default is `true`.",
+			Doc: "Whether a guest moves back to a node of higher priority when that is available again.",
 		},
 		haComment(settings.Comment | settings.Latin1),
 	}},
@@ -83,7 +83,7 @@ var (
 const ruleComment = settings.Percent | settings.NotZero
 
 func haComment(how settings.Stored) settings.Setting {
-	return settings.Setting{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: formatted(how, settings.AtMost(4096)), Doc: "What it is for."}
+	return settings.Setting{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: formatted(how, settings.AtMost(4096)), Doc: "A comment."}
 }
 
 // seeRule brings a rule into the form in which it is sent.
@@ -158,7 +158,7 @@ func sendRule(ctx context.Context, client *proxmox.Client, params url.Values) er
 			return err
 		}
 		if !there {
-			return fmt.Errorf("there is no guest %d, or the token may not see it (VM.Audit)", vmid)
+			return fmt.Errorf("guest %d does not exist, or the token lacks VM.Audit on it", vmid)
 		}
 		guests[i] = proxmox.HASID(proxmox.Kind(guest.Type), vmid)
 	}
@@ -173,9 +173,9 @@ func checkRule(_ context.Context, c *objects.Change) {
 		return
 	}
 	if !guests.IsUnknown() && len(guests.Elements()) < 2 {
-		c.Diags.AddAttributeError(path.Root("guests"), "An affinity is between guests", "Name at least two, or nodes in place of affinity.")
+		c.Diags.AddAttributeError(path.Root("guests"), "Invalid HA rule: affinity needs at least two guests", "Add another guest, or set nodes instead of affinity.")
 	}
 	if !settings.IsNull(c.Plan.Values["strict"]) {
-		c.Diags.AddAttributeError(path.Root("strict"), "Only a rule of nodes is strict or not", "A rule of affinity always is. Leave strict out.")
+		c.Diags.AddAttributeError(path.Root("strict"), "Invalid HA rule: strict applies only to a rule with nodes", "An affinity rule is always strict. Remove strict.")
 	}
 }

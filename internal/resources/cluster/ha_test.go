@@ -51,8 +51,8 @@ func TestHAPlans(t *testing.T) {
 		change protocol.Object
 		want   string
 	}{
-		{protocol.Object{"guests": []any{9000}}, "An affinity is between guests"},
-		{protocol.Object{"strict": true}, "Only a rule of nodes is strict or not"},
+		{protocol.Object{"guests": []any{9000}}, "affinity needs at least two guests"},
+		{protocol.Object{"strict": true}, "strict applies only to a rule with nodes"},
 		{protocol.Object{"nodes": protocol.Object{"pve1": 1}}, "one (and only one)"},
 		{protocol.Object{"affinity": nil}, "one (and only one)"},
 	} {
@@ -60,7 +60,7 @@ func TestHAPlans(t *testing.T) {
 		diagnostics.Single(t, test.want)
 	}
 	_, diagnostics := lab.Manage(t, "proxmox_ha_group").Plan(t, groupHACourse.config)
-	diagnostics.Single(t, "This cluster has no HA groups", "replace this resource by a proxmox_ha_rule")
+	diagnostics.Single(t, "has no HA groups", "replace this resource with a proxmox_ha_rule")
 
 	for _, call := range underHA {
 		call.make(t, lab)
@@ -74,7 +74,7 @@ func TestHAPlans(t *testing.T) {
 
 	older := protocol.NewLabOf(t, pvelab.Options{Version: "8.4"}, provider.New("test")(), "full", protocol.Object{})
 	_, diagnostics = older.Manage(t, "proxmox_ha_rule").Plan(t, togetherCourse.config)
-	diagnostics.Single(t, "This cluster has no HA rules", "It has HA groups")
+	diagnostics.Single(t, "has no HA rules", "Use proxmox_ha_group")
 }
 
 // TestChangedTogether changes several rules at once, which have one digest.

@@ -112,12 +112,12 @@ func keepWay(ctx context.Context, c *objects.Change, at, privilege string, chang
 	}
 	change(me)
 	if !me.holds(at, privilege) {
-		addLockout(c, fmt.Sprintf("Afterwards it has %s on %s no more, and cannot take the change back.", privilege, at))
+		addLockout(c, fmt.Sprintf("The provider would lose %s on %s, and could not revert the change.", privilege, at))
 	}
 }
 
 func addLockout(c *objects.Change, why string) {
-	c.Diags.AddError("This would lock the provider out", why+" Give it other rights first, in an apply of their own, or make this change with other credentials.")
+	c.Diags.AddError("This change of access control would lock the provider out", why+" Grant it other permissions in a separate apply first, or apply this change with other credentials.")
 }
 
 // cannotSignIn reports whether a user or a token is planned to be shut out.

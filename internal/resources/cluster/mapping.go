@@ -21,11 +21,11 @@ const pciMappingsPath = "/cluster/mapping/pci"
 var (
 	pciMapping = objects.Kind{
 		Name: "pci_mapping", Noun: "PCI mapping", ID: "{name}",
-		Doc: "PCI devices of the nodes, under one name that VMs ask for: `pci = { hostpci0 = { mapping = … } }`. A VM gets a free one of those on its node.\n\n" +
+		Doc: "Manages a PCI resource mapping, which gives PCI devices on several nodes one name for passthrough.\n\nA VM refers to it with `pci = { hostpci0 = { mapping = … } }`, and gets a free device on its node. " +
 			"Proxmox VE starts a VM only if `id`, `subsystem_id`, `iommu_group` and `mediated` are exactly as the device has them: `pvesh get /nodes/<node>/hardware/pci` shows them. " +
-			"With `Sys.Audit` on `/` the plan compares them and names the right values. Each apply and refresh reports what the nodes find wrong.",
-		List: pciMappingsPath, Item: pciMappingsPath + "/{id}", Guarded: true, Always: []string{"map"}, Lines: []string{"map"},
-		Seen: seeDevices, Check: checkPCIMapping, Verify: verifyPCIMapping, Inspect: verifyPCIMapping, Deletion: objects.Deletion{Warn: pciUse.warnOfDeletion},
+			"With `Sys.Audit` on `/` the plan compares them and names the right values. Each apply and refresh reports the mismatches that the nodes find.",
+		List: pciMappingsPath, Item: pciMappingsPath + "/{id}", HasDigest: true, Always: []string{"map"}, RepeatedKeys: []string{"map"},
+		Decode: seeDevices, Check: checkPCIMapping, Inspect: verifyPCIMapping, Deletion: objects.Deletion{Warn: pciUse.warnOfDeletion},
 		Settings: settings.Group{Settings: append(mappingSettings("devices", "The devices.",
 			checked(part("path", "path", "Its address, such as `0000:01:00.0`, or `0000:01:00` for all of its functions."),
 				settings.Matching(pciAddress+`(;`+pciAddress+`)*`, "a PCI address with its domain, in lower case, such as 0000:01:00.0")),
@@ -39,20 +39,20 @@ var (
 	}
 	usbMapping = objects.Kind{
 		Name: "usb_mapping", Noun: "USB mapping", ID: "{name}",
-		Doc:  "USB devices of the nodes, under one name that VMs ask for: `usb = { usb0 = { mapping = … } }`.",
-		List: "/cluster/mapping/usb", Item: "/cluster/mapping/usb/{id}", Guarded: true, Always: []string{"map"}, Lines: []string{"map"},
-		Seen: seeDevices, Check: usbUse.check, Deletion: objects.Deletion{Warn: usbUse.warnOfDeletion},
-		Settings: settings.Group{Settings: mappingSettings("devices", "The devices, one of each node.",
+		Doc:  "Manages a USB resource mapping, which gives USB devices on several nodes one name for passthrough.\n\nA VM refers to it with `usb = { usb0 = { mapping = … } }`.",
+		List: "/cluster/mapping/usb", Item: "/cluster/mapping/usb/{id}", HasDigest: true, Always: []string{"map"}, RepeatedKeys: []string{"map"},
+		Decode: seeDevices, Check: usbUse.check, Deletion: objects.Deletion{Warn: usbUse.warnOfDeletion},
+		Settings: settings.Group{Settings: mappingSettings("devices", "The devices, at most one for each node.",
 			deviceID("id", "id", true, "Vendor and device, as `lsusb` shows them: `1a86:7523`."),
-			checked(optional("path", "path", "The port that it is in, such as `1-2`, where there are several of its sort."), settings.Matching(`\d+-\d+(\.\d+)*`, "a bus and a port, such as 1-2 or 1-2.3")),
+			checked(optional("path", "path", "The USB port, such as `1-2`, to tell identical devices apart."), settings.Matching(`\d+-\d+(\.\d+)*`, "a bus and a port, such as 1-2 or 1-2.3")),
 		)},
 	}
 	directoryMapping = objects.Kind{
 		Name: "directory_mapping", Noun: "directory mapping", ID: "{name}",
-		Doc:  "Directories of the nodes, under one name that VMs ask for: `virtiofs = { virtiofs0 = { mapping = … } }`.",
-		List: "/cluster/mapping/dir", Item: "/cluster/mapping/dir/{id}", Guarded: true, Always: []string{"map"}, Lines: []string{"map"},
+		Doc:  "Manages a directory mapping, which gives directories on several nodes one name for virtiofs.\n\nA VM refers to it with `virtiofs = { virtiofs0 = { mapping = … } }`.",
+		List: "/cluster/mapping/dir", Item: "/cluster/mapping/dir/{id}", HasDigest: true, Always: []string{"map"}, RepeatedKeys: []string{"map"},
 		Check: directoryUse.check, Deletion: objects.Deletion{Warn: directoryUse.warnOfDeletion},
-		Settings: settings.Group{Settings: mappingSettings("directories", "The directories, one of each node.",
+		Settings: settings.Group{Settings: mappingSettings("directories", "The directories, at most one for each node.",
 			checked(part("path", "path", "Its path, which has to exist."), settings.Matching(`/[^;,=()](.*\S)?`, "an absolute path other than / that does not end with whitespace")),
 		)},
 	}
@@ -69,7 +69,7 @@ func mappingSettings(name, doc string, of ...settings.Setting) []settings.Settin
 			Name: "name", Key: "id", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
 			Form: settings.Text{Validators: []validator.String{framework.ConfigName()}}, Doc: "The mapping's name.",
 		},
-		{Name: "comment", Key: "description", Place: settings.Whole{}, Form: settings.Text{Stored: settings.OneLine | settings.Latin1}, Doc: "What it is."},
+		{Name: "comment", Key: "description", Place: settings.Whole{}, Form: settings.Text{Stored: settings.OneLine | settings.Latin1}, Doc: "A comment."},
 		{Name: name, Key: "map", Place: settings.Whole{}, Source: settings.Required, Form: settings.Items{Of: &settings.Group{Settings: append([]settings.Setting{node}, of...)}, Validators: atLeastOne}, Doc: doc},
 	}
 }

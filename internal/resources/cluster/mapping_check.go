@@ -142,12 +142,8 @@ func isOnline(ctx context.Context, client *proxmox.Client, name string) bool {
 // verifyPCIMapping reports what the nodes themselves find wrong with a mapping: after it was
 // written, and at each refresh, since a new kernel or another slot changes what a device reports.
 func verifyPCIMapping(ctx context.Context, c *objects.Change) {
-	mapping := c.Plan
-	if !mapping.Exists() {
-		mapping = c.State
-	}
-	name := mapping.Text("name")
-	for _, node := range slices.Compact(pciUse.nodes(mapping)) {
+	name := c.State.Text("name")
+	for _, node := range slices.Compact(pciUse.nodes(c.State)) {
 		if !isOnline(ctx, c.Client, node) {
 			continue
 		}

@@ -14,39 +14,39 @@ import (
 
 var metricServer = objects.Kind{
 	Name: "metric_server", Noun: "metric server", ID: "{name}",
-	Doc: "A server to which all nodes send figures of theirs and of their guests: configure one of `graphite`, `influxdb` and `opentelemetry`. " +
+	Doc: "Manages an external metric server, to which all nodes send metrics of nodes and guests.\n\nConfigure exactly one of `graphite`, `influxdb` and `opentelemetry`. " +
 		"Proxmox VE tests the connection at each creation and update, and rejects a server that does not respond. It skips the test for UDP, " +
 		"and for Graphite and InfluxDB with `enabled = false`; an OpenTelemetry collector is always tested.",
-	List: "/cluster/metrics/server", Item: "/cluster/metrics/server/{id}", Made: "/cluster/metrics/server/{id}",
-	Brief: true, Check: checkMetricServer, Always: []string{"server", "port"},
+	List: "/cluster/metrics/server", Item: "/cluster/metrics/server/{id}", CreatePath: "/cluster/metrics/server/{id}",
+	Lookup: objects.ItemAlways, Check: checkMetricServer, Always: []string{"server", "port"},
 	Types: []string{"graphite", "influxdb", "opentelemetry"},
 	Settings: settings.Group{
 		Settings: []settings.Setting{
 			{
 				Name: "name", Key: "id", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
-				Form: settings.Text{Validators: []validator.String{framework.ConfigName()}}, Doc: "A name for it.",
+				Form: settings.Text{Validators: []validator.String{framework.ConfigName()}}, Doc: "The metric server's name.",
 			},
 			{Name: "server", Key: "server", Place: settings.Whole{}, Source: settings.Required, Form: formatted(settings.OneLine, hostAddress), Doc: "Name or address of the server."},
-			{Name: "port", Key: "port", Place: settings.Whole{}, Source: settings.Required, Form: settings.Integer{Least: 1, Most: 65535}, Doc: "Its port: usually 2003 of Graphite, 8089 (UDP) or 8086 (HTTP) of InfluxDB, 4318 of OpenTelemetry."},
-			{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether figures are sent. The default is `true`."},
+			{Name: "port", Key: "port", Place: settings.Whole{}, Source: settings.Required, Form: settings.Integer{Least: 1, Most: 65535}, Doc: "The server's port: usually 2003 for Graphite, 8089 (UDP) or 8086 (HTTP) for InfluxDB, and 4318 for OpenTelemetry."},
+			{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether metrics are sent."},
 		},
 		Groups: []*settings.Group{
 			{Name: "graphite", Doc: "A Graphite server.", Settings: []settings.Setting{
-				{Name: "protocol", Key: "proto", Place: settings.Whole{}, Form: settings.Choice("udp", "tcp"), Absent: types.StringValue("udp"), Doc: "`udp`, the default, or `tcp`."},
+				{Name: "protocol", Key: "proto", Place: settings.Whole{}, Form: settings.Choice("udp", "tcp"), Absent: types.StringValue("udp"), Doc: "The protocol: `udp` or `tcp`."},
 				metricText("path", "path", "The prefix of the metrics' names. Defaults to `proxmox`.",
 					settings.Accepting(dottedName.MatchString, "labels of ASCII letters, digits and hyphens, with dots between them")),
 			}},
 			{Name: "influxdb", Doc: "An InfluxDB server.", Settings: append([]settings.Setting{
-				{Name: "protocol", Key: "influxdbproto", Place: settings.Whole{}, Form: settings.Choice("udp", "http", "https"), Absent: types.StringValue("udp"), Doc: "`udp`, the default, `http` or `https`."},
-				metricText("bucket", "bucket", "The bucket, or the database. Defaults to `proxmox`. Only by HTTP."),
-				metricText("organization", "organization", "The organization. Defaults to `proxmox`. Only by HTTP."),
-				metricText("api_path_prefix", "api-path-prefix", "What stands before the API's path, where a proxy is in front of it."),
-				{Name: "verify_certificate", Key: "verify-certificate", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Doc: "Whether its certificate is verified. The default is `true`."},
-			}, secret("token", "token", "The token to sign in with")...)},
+				{Name: "protocol", Key: "influxdbproto", Place: settings.Whole{}, Form: settings.Choice("udp", "http", "https"), Absent: types.StringValue("udp"), Doc: "The protocol: `udp`, `http` or `https`."},
+				metricText("bucket", "bucket", "The bucket, or the database. Defaults to `proxmox`. For `http` and `https` only."),
+				metricText("organization", "organization", "The organization. Defaults to `proxmox`. For `http` and `https` only."),
+				metricText("api_path_prefix", "api-path-prefix", "A prefix for the API's path, for a server behind a reverse proxy."),
+				{Name: "verify_certificate", Key: "verify-certificate", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Doc: "Whether its certificate is verified."},
+			}, secret("token", "token", "The InfluxDB API token")...)},
 			{Name: "opentelemetry", Doc: "An OpenTelemetry collector, from Proxmox VE 9 on.", Settings: []settings.Setting{
-				{Name: "protocol", Key: "otel-protocol", Place: settings.Whole{}, Form: settings.Choice("http", "https"), Absent: types.StringValue("https"), Doc: "`https`, the default, or `http`."},
-				{Name: "path", Key: "otel-path", Place: settings.Whole{}, Form: formatted(settings.OneLine | settings.Bytes), Absent: types.StringValue("/v1/metrics"), Doc: "The path there. The default is `/v1/metrics`."},
-				{Name: "verify_certificate", Key: "otel-verify-ssl", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Doc: "Whether its certificate is verified. The default is `true`."},
+				{Name: "protocol", Key: "otel-protocol", Place: settings.Whole{}, Form: settings.Choice("http", "https"), Absent: types.StringValue("https"), Doc: "The protocol: `https` or `http`."},
+				{Name: "path", Key: "otel-path", Place: settings.Whole{}, Form: formatted(settings.OneLine | settings.Bytes), Absent: types.StringValue("/v1/metrics"), Doc: "The path of the collector's endpoint."},
+				{Name: "verify_certificate", Key: "otel-verify-ssl", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Doc: "Whether its certificate is verified."},
 			}},
 		},
 	},

@@ -131,7 +131,7 @@ func (w *wiring) refuseOthers() error {
 	}
 	for _, change := range changes {
 		if slices.ContainsFunc(change.owners, func(owner string) bool { return !ours[owner] }) {
-			return fmt.Errorf("changes that others have made wait on node %s, or changes that cannot be attributed to %s, and would be applied with it. Nothing was changed. "+
+			return fmt.Errorf("node %s has pending network changes by others, or that cannot be attributed to %s, and they would be applied too. Nothing was changed. "+
 				"Apply or revert them in the web interface, under System > Network of the node, or set apply_waiting = true. They are:\n%s", w.names["node"], name, w.before.Waiting)
 		}
 	}
@@ -199,10 +199,10 @@ func (w *wiring) apply(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), backTime)
 	defer cancel()
 	if backErr := w.takeBack(ctx); backErr != nil {
-		return fmt.Errorf("%w\n\nThe change could not be taken back either: %w. The configuration of node %s has it still: look there, under System > Network, before anything else is applied",
+		return fmt.Errorf("%w\n\nReverting the change failed too: %w. It is still in the configuration of node %s: check System > Network there before anything else is applied",
 			err, backErr, w.names["node"])
 	}
-	return fmt.Errorf("%w\n\nThe change of %s was taken back", err, w.names["iface"])
+	return fmt.Errorf("%w\n\nThe change of %s was reverted", err, w.names["iface"])
 }
 
 // reload has the node apply what waits. It is asked again where the call did not arrive.

@@ -75,8 +75,8 @@ func checkInterfaceName(c *objects.Change) {
 	implied := vlanInName(name)
 	for key, value := range implied {
 		if text := strings.Trim(vlan[key].String(), `"`); text != value {
-			c.Diags.AddAttributeError(path.Root("vlan").AtName(key), "The VLAN's name says otherwise",
-				fmt.Sprintf("%s is that of %s, and not of %s.", name, strings.Join(slices.Sorted(maps.Values(implied)), " and "), text))
+			c.Diags.AddAttributeError(path.Root("vlan").AtName(key), "The VLAN's settings contradict its name",
+				fmt.Sprintf("The name %s implies %s, and not %s.", name, strings.Join(slices.Sorted(maps.Values(implied)), " and "), text))
 		}
 	}
 }
@@ -98,7 +98,7 @@ func checkBridge(c *objects.Change) {
 	bridge, at := settings.Fields(c.Plan.Values["bridge"]), path.Root("bridge").AtName("vlans")
 	vlans := settings.BlankList.Items(bridge["vlans"])
 	if len(vlans) > 0 && !settings.IsTrue(bridge["vlan_aware"]) && !isUnknown(bridge["vlan_aware"]) {
-		c.Diags.AddAttributeError(at, "The bridge is not VLAN-aware", "Set vlan_aware = true beside its VLANs.")
+		c.Diags.AddAttributeError(at, "The bridge is not VLAN-aware", "Set vlan_aware = true, or remove vlans.")
 	}
 }
 
@@ -109,12 +109,12 @@ func checkBond(c *objects.Change) {
 	}
 	mode, primary, slaves := settings.TextOf(bond["mode"]), settings.TextOf(bond["primary"]), settings.ItemsOf(bond["slaves"])
 	if settings.IsKnown(bond["hash_policy"]) && mode != "balance-xor" && mode != "802.3ad" {
-		c.Diags.AddAttributeError(at.AtName("hash_policy"), "The bond's mode has no hash policy", "The modes balance-xor and 802.3ad have one.")
+		c.Diags.AddAttributeError(at.AtName("hash_policy"), "The bond's mode has no hash policy", "Remove hash_policy, or use the mode balance-xor or 802.3ad.")
 	}
 	switch {
 	case primary == "":
 	case mode != "active-backup":
-		c.Diags.AddAttributeError(at.AtName("primary"), "The bond's mode has no primary interface", "The mode active-backup has one.")
+		c.Diags.AddAttributeError(at.AtName("primary"), "The bond's mode has no primary interface", "Remove primary, or use the mode active-backup.")
 	case len(slaves) > 0 && !slices.Contains(slaves, "") && !slices.Contains(settings.BlankList.Items(bond["slaves"]), primary):
 		c.Diags.AddAttributeError(at.AtName("primary"), "The primary interface is not in the bond", "Add "+primary+" to slaves, or choose one of them.")
 	}

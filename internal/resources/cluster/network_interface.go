@@ -22,15 +22,15 @@ import (
 
 var networkInterface = objects.Kind{
 	Name: "network_interface", Noun: "network interface", ID: "{node}/{name}",
-	Doc: "A network interface of a node: a bridge, a bond, a VLAN, or one of Open vSwitch. Proxmox VE writes a change into a file that waits, and applies that as a whole. " +
-		"Here both are one step: the change is written, applied, and the interface is looked at; where that fails the change is taken back. " +
-		"Nothing is changed while changes of others wait on the node.\n\n" +
+	Doc: "Manages a network interface of a node: a Linux bridge, bond or VLAN, or an Open vSwitch bridge, bond or port.\n\nProxmox VE keeps network changes pending, and applies them all at once. " +
+		"This resource writes a change, applies it and checks the interface; if that fails, it reverts the change. " +
+		"It changes nothing while the node has pending changes by others.\n\n" +
 		"A plan that might cut the provider off from the node, or the node off from its cluster (a corosync link), is refused. " +
-		"Refer to other interfaces by their resources, so that they are there first.",
-	List: networkPath, Item: interfacePath, Uses: map[string]string{"node": "node"},
+		"Refer to other interfaces by their resources, so that they are created first.",
+	List: networkPath, Item: interfacePath, Scopes: map[string]string{"node": "node"},
 	Types: []string{"bridge", "bond", "vlan", "ovs_bridge", "ovs_bond", "ovs_port"},
 	Calls: &objects.Calls{Read: readInterfaces, Write: writeInterface, Delete: deleteInterface},
-	Hides: func(each proxmox.Object) bool {
+	HideInQuery: func(each proxmox.Object) bool {
 		return !slices.Contains(slices.Collect(maps.Values(interfaceTypes)), each["type"])
 	},
 	Check: checkInterface, Deletion: interfaceDeletion,
@@ -40,16 +40,16 @@ var networkInterface = objects.Kind{
 			{
 				Name: "name", Key: "iface", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
 				Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(interfaceName, "a name of 2 to 15 letters, digits and underscores, beginning with a letter; a VLAN's may end with a dot and its number")}},
-				Doc:  "The interface's name, such as `vmbr1`. Those of bonds are `bond0`, `bond1` …",
+				Doc:  "The interface's name, such as `vmbr1`. Bonds are named `bond0`, `bond1` and so on.",
 			},
 			{Name: "comment", Key: "comments", Place: settings.Whole{}, Form: settings.Text{Stored: settings.NotZero, Fold: trimLines}, Doc: "What the interface is for."},
 			{
 				Name: "mtu", Key: "mtu", Place: settings.Whole{}, Form: settings.Integer{Least: 1280, Most: 65520},
-				Doc: "The size of the largest packet, in bytes. It cannot be larger than that of what the interface is on.",
+				Doc: "The MTU in bytes. It cannot exceed that of the underlying interface.",
 			},
 			{
 				Name: "autostart", Key: "autostart", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true),
-				Doc: "Whether the interface is up, now and after a restart of the node. Default: `true`.",
+				Doc: "Whether the interface is up, now and after a restart of the node.",
 			},
 			{
 				Name: "allow_lockout", Source: settings.Local, Form: settings.Boolean{},
@@ -57,11 +57,11 @@ var networkInterface = objects.Kind{
 			},
 			{
 				Name: "apply_waiting", Source: settings.Local, Form: settings.Boolean{},
-				Doc: "Whether changes of others that wait on the node are applied with those of this interface. Otherwise they keep it from being changed.",
+				Doc: "Whether pending changes by others on the node are applied together with this interface's. Otherwise they block any change of it.",
 			},
 			{
 				Name: "applied", Key: "applied", Place: settings.Whole{}, Source: settings.Reported, Form: settings.Boolean{},
-				Doc: "Whether the node has the interface as configured. Where it has not, for instance since a run was killed, the next apply sees to it.",
+				Doc: "Whether the configuration is active on the node. If not, for example after an interrupted run, the next apply activates it.",
 			},
 		},
 		Groups: []*settings.Group{
@@ -70,53 +70,53 @@ var networkInterface = objects.Kind{
 			{
 				Name: "bridge", Doc: "A Linux bridge, to which guests are attached.",
 				Settings: []settings.Setting{
-					portsSetting("ports", "bridge_ports", "The interfaces that are plugged into it."),
+					portsSetting("ports", "bridge_ports", "The bridge's ports."),
 					{
 						Name: "vlan_aware", Key: "bridge_vlan_aware", Place: settings.Whole{}, Form: presenceFlag{}, Absent: types.BoolValue(false),
-						Doc: "Whether guests may be in VLANs of their own. Defaults to `false`.",
+						Doc: "Whether the bridge is VLAN-aware, so that guests can use VLAN tags. Defaults to `false`.",
 					},
 					{
 						Name: "vlans", Key: "bridge_vids", Place: settings.Whole{}, Absent: settings.TextSetOf("2-4094"), Form: setOf(settings.BlankList, vlanRange),
-						Doc: "The VLANs of a bridge that is `vlan_aware`, such as `[\"10\", \"20-29\"]`. Default: all.",
+						Doc: "The VLANs of a bridge that is `vlan_aware`, such as `[\"10\", \"20-29\"]`. Defaults to all.",
 					},
 				},
 			},
 			{
-				Name: "bond", Doc: "Several interfaces as one.",
+				Name: "bond", Doc: "A Linux bond.",
 				Settings: []settings.Setting{
-					portsSetting("slaves", "slaves", "The interfaces that it is made of."),
+					portsSetting("slaves", "slaves", "The bond's member interfaces."),
 					{
 						Name: "mode", Key: "bond_mode", Place: settings.Whole{}, Absent: types.StringValue("balance-rr"),
 						Form: settings.Choice("balance-rr", "active-backup", "balance-xor", "broadcast", "802.3ad", "balance-tlb", "balance-alb"),
-						Doc:  "How they share the traffic. Default: `balance-rr`.",
+						Doc:  "The bonding mode.",
 					},
 					{
 						Name: "hash_policy", Key: "bond_xmit_hash_policy", Place: settings.Whole{}, Form: settings.Choice("layer2", "layer2+3", "layer3+4"),
-						Doc: "What decides which of them a packet takes, in the modes `balance-xor` and `802.3ad`.",
+						Doc: "The transmit hash policy, for the modes `balance-xor` and `802.3ad`.",
 					},
 					{
 						Name: "primary", Key: "bond-primary", Place: settings.Whole{}, Form: settings.Text{Stored: settings.OneLine, Formats: otherInterface.Formats},
-						Doc: "The one that is used as long as it is up, in the mode `active-backup`.",
+						Doc: "The preferred member, for the mode `active-backup`.",
 					},
 				},
 			},
 			{
-				Name: "vlan", Doc: "A VLAN of another interface.",
+				Name: "vlan", Doc: "A Linux VLAN interface.",
 				Settings: []settings.Setting{
 					{
 						Name: "interface", Key: "vlan-raw-device", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: otherInterface,
-						Doc: "The interface that it is on.",
+						Doc: "The parent interface (VLAN raw device).",
 					},
 					{
 						Name: "id", Key: "vlan-id", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Integer{Least: 1, Most: 4094},
-						Doc: "The VLAN's number. An interface whose name says one, such as `eno1.20` or `vlan20`, has that.",
+						Doc: "The VLAN id. Defaults to the one in the name, as in `eno1.20` or `vlan20`.",
 					},
 				},
 			},
 			{
-				Name: "ovs_bridge", Doc: "A bridge of Open vSwitch, which the node has to have installed.",
+				Name: "ovs_bridge", Doc: "An Open vSwitch bridge. The node needs the package `openvswitch-switch`.",
 				Settings: []settings.Setting{
-					portsSetting("ports", "ovs_ports", "The physical interfaces that are plugged into it. Bonds and ports of Open vSwitch name their bridge themselves."),
+					portsSetting("ports", "ovs_ports", "The bridge's physical ports. An `ovs_bond` or `ovs_port` joins by its own `bridge`."),
 					{
 						Name: "options", Key: "ovs_options", Place: settings.Whole{}, Form: settings.Text{Stored: settings.Comment | settings.ASCII, Validators: ovsOptionsLength},
 						Doc: "Further options of Open vSwitch, as `ovs-vsctl` takes them.",
@@ -124,19 +124,19 @@ var networkInterface = objects.Kind{
 				},
 			},
 			{
-				Name: "ovs_bond", Doc: "Several interfaces as one, on a bridge of Open vSwitch.",
+				Name: "ovs_bond", Doc: "An Open vSwitch bond.",
 				Settings: []settings.Setting{
 					ovsBridge,
-					portsSetting("slaves", "ovs_bonds", "The interfaces that it is made of."),
+					portsSetting("slaves", "ovs_bonds", "The bond's member interfaces."),
 					{
 						Name: "mode", Key: "bond_mode", Place: settings.Whole{}, Absent: types.StringValue("active-backup"),
 						Form: settings.Choice("active-backup", "balance-slb", "lacp-balance-slb", "lacp-balance-tcp"),
-						Doc:  "How they share the traffic. Default: `active-backup`.",
+						Doc:  "The bonding mode.",
 					},
 					ovsTag, ovsOptions,
 				},
 			},
-			{Name: "ovs_port", Doc: "A port of the node's own on a bridge of Open vSwitch (OVS IntPort).", Settings: []settings.Setting{ovsBridge, ovsTag, ovsOptions}},
+			{Name: "ovs_port", Doc: "An internal port of the node on an Open vSwitch bridge (OVS IntPort).", Settings: []settings.Setting{ovsBridge, ovsTag, ovsOptions}},
 		},
 		// What is planned is always applied.
 		Arrange: func(_, planned, _ map[string]attr.Value) { planned["applied"] = types.BoolValue(true) },
@@ -155,9 +155,9 @@ var nodeSetting = settings.Setting{
 var (
 	ovsBridge = settings.Setting{
 		Name: "bridge", Key: "ovs_bridge", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: otherInterface,
-		Doc: "The bridge that it is on.",
+		Doc: "The Open vSwitch bridge that it belongs to.",
 	}
-	ovsTag = settings.Setting{Name: "vlan", Key: "ovs_tag", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 4094}, Doc: "The VLAN that it is in."}
+	ovsTag = settings.Setting{Name: "vlan", Key: "ovs_tag", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 4094}, Doc: "The VLAN tag."}
 	// ovsOptions are those of a port or a bond, which PVE returns in any order.
 	ovsOptions = settings.Setting{
 		Name: "options", Key: "ovs_options", Place: settings.Whole{},
@@ -206,7 +206,7 @@ func portsSetting(name, key, doc string) settings.Setting {
 
 func addressGroup(name, suffix, example string, address, gateway validator.String) *settings.Group {
 	return &settings.Group{
-		Name: name, Doc: "The node's own address on the interface, and the way out from there.",
+		Name: name, Doc: "The node's address and gateway on this interface.",
 		Settings: []settings.Setting{
 			{
 				Name: "address", Key: "cidr" + suffix, Place: settings.Whole{}, Source: settings.Required, Form: settings.Text{Validators: []validator.String{address}},
@@ -214,7 +214,7 @@ func addressGroup(name, suffix, example string, address, gateway validator.Strin
 			},
 			{
 				Name: "gateway", Key: "gateway" + suffix, Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{gateway}},
-				Doc: "The default gateway, of which a node has one.",
+				Doc: "The default gateway. A node can have only one.",
 			},
 		},
 	}

@@ -141,7 +141,7 @@ func TestNetworkFails(t *testing.T) {
 		t.Helper()
 		_, err := lab.Faults().AddTask(pvelab.TaskFault{Type: "srvreload", Exit: "command 'ifreload -a' failed: exit code 1"})
 		protocol.Must(t, err)
-		object.Apply(t, config).Single(t, "ifreload", "was taken back")
+		object.Apply(t, config).Single(t, "ifreload", "was reverted")
 		lab.NextRun(t)
 	}
 	fail(networkCourse.config)

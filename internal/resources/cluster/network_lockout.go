@@ -21,9 +21,9 @@ var harmless = []string{"comment", "allow_lockout", "apply_waiting", "applied", 
 // refuseLockoutByChange refuses a creation or an update that may cut the node off.
 func refuseLockoutByChange(ctx context.Context, c *objects.Change, network proxmox.NetworkConfig) {
 	if was := network.Interface(c.State.Text("name")); was != nil && !c.Deletes && losesAddress(c, was) {
-		c.Diags.AddAttributeError(path.Root("name"), was["iface"]+" would lose the address that it gets from the network",
-			"Proxmox VE knows fixed addresses alone, and makes an interface with DHCP one without an address, whatever is changed of it. "+
-				"Give it a fixed address here, leave it as it is, or change it in /etc/network/interfaces on the node. If it needs none, set allow_lockout = true.")
+		c.Diags.AddAttributeError(path.Root("name"), was["iface"]+" would lose its DHCP address",
+			"The API of Proxmox VE supports only static addresses, and any change removes DHCP from the interface. "+
+				"Give it a static address here, leave it as it is, or change it in /etc/network/interfaces on the node. If it needs none, set allow_lockout = true.")
 		return
 	}
 	node := c.Plan.Text("node")
@@ -71,7 +71,7 @@ type lifeline struct {
 }
 
 func (l lifeline) refuse(c *objects.Change, node, lead string) {
-	summary, remedy := "This may cut the provider off from node "+node, "Make the change where you can reach the node otherwise, such as at its console. If something else keeps it reachable"
+	summary, remedy := "This may cut the provider off from node "+node, "Make the change where you have other access to the node, such as at its console. If something else keeps it reachable"
 	if l.corosync {
 		summary = "This may cut node " + node + " off from its cluster"
 		remedy = "A node without a corosync link loses quorum, and with HA active it resets itself with all its guests. " +

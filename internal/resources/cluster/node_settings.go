@@ -22,15 +22,15 @@ import (
 
 var nodeSettings = objects.Kind{
 	Name: "node_settings", Noun: "settings of node", ID: "{node}",
-	Doc: "Name servers, time zone, `/etc/hosts` and options of a node. They are always there: only what is configured here is looked at and changed. " +
-		"What is no longer configured returns to PVE's default; name servers and time zone, which have none, stay as they are.",
+	Doc: "Manages the DNS settings, time zone, `/etc/hosts` entries and options of a node.\n\nOnly the configured settings are read and changed. " +
+		"Removing one resets it to the default of Proxmox VE; DNS settings and the time zone have no default, and stay as they are.",
 	Sections: []objects.Section{
 		{Path: "/nodes/{node}/dns", Keys: []string{"search", "dns"}, Always: []string{"search", "dns"}},
 		{Path: "/nodes/{node}/time", Keys: []string{"timezone"}},
 		{Path: "/nodes/{node}/hosts", Method: http.MethodPost, Keys: []string{"data"}, Always: []string{"data"}},
 		{Path: "/nodes/{node}/config", Keys: []string{"description", "wakeonlan", "startall-onboot-delay", "ballooning-target"}},
 	},
-	Scope: "node", Seen: seenNode, Sent: sendNode,
+	Scopes: map[string]string{"node": "node"}, Decode: seenNode, Encode: sendNode,
 	Settings: settings.Group{
 		Settings: []settings.Setting{
 			{
@@ -43,30 +43,30 @@ var nodeSettings = objects.Kind{
 			},
 			{
 				Name: "hosts", Key: "data", Place: ownHosts{}, Form: settings.TextSet{Spelling: hostLines, Validators: []validator.Set{setvalidator.ValueStringsAre(hostLine)}},
-				Doc: "Lines for `/etc/hosts`, each an address and its names: `192.0.2.10 nas.example.com nas`. They stand between two marks; nobody's other lines are touched.",
+				Doc: "Lines for `/etc/hosts`, each an address and its names: `192.0.2.10 nas.example.com nas`. They are written between two marker comments, and other lines are left alone.",
 			},
 		},
 		Groups: []*settings.Group{
-			{Name: "dns", Doc: "How the node finds addresses.", Settings: []settings.Setting{
+			{Name: "dns", Doc: "The node's DNS settings.", Settings: []settings.Setting{
 				{
 					Name: "servers", Key: "dns", Place: settings.Whole{}, Kept: true, Doc: "The name servers' addresses, three at most, in their order.",
 					Form: settings.TextList{Spelling: settings.BlankList, Validators: []validator.List{listvalidator.SizeBetween(1, 3), listvalidator.UniqueValues(), listvalidator.ValueStringsAre(framework.IP())}},
 				},
-				{Name: "search_domain", Key: "search", Place: settings.Whole{}, Kept: true, Form: settings.Text{Validators: []validator.String{framework.DNSName()}}, Doc: "The domain of names without one."},
+				{Name: "search_domain", Key: "search", Place: settings.Whole{}, Kept: true, Form: settings.Text{Validators: []validator.String{framework.DNSName()}}, Doc: "The DNS search domain."},
 			}},
-			{Name: "options", Doc: "What PVE does with the node.", Settings: []settings.Setting{
+			{Name: "options", Doc: "The node's options (System > Options).", Settings: []settings.Setting{
 				{Name: "description", Key: "description", Place: settings.Whole{}, Form: formatted(settings.NotZero, settings.AtMost(64<<10)), Doc: "The node's notes."},
 				{
-					Name: "wake_on_lan_mac", Key: "wakeonlan", Place: settings.Prop{Name: "mac", Bare: true, Alone: true}, Doc: "The MAC address by which others wake it up.",
+					Name: "wake_on_lan_mac", Key: "wakeonlan", Place: settings.Prop{Name: "mac", Bare: true, Alone: true}, Doc: "The MAC address for Wake-on-LAN.",
 					Form: settings.Text{Fold: strings.ToUpper, Validators: []validator.String{framework.MAC()}},
 				},
 				{
 					Name: "start_delay_seconds", Key: "startall-onboot-delay", Place: settings.Whole{}, Form: settings.Integer{Most: 300},
-					Doc: "How long it waits after its start before it starts guests. PVE's default is 0.",
+					Doc: "The delay after the node boots before it starts guests. Defaults to `0`.",
 				},
 				{
 					Name: "ballooning_target_percent", Key: "ballooning-target", Place: settings.Whole{}, Form: settings.Integer{Most: 100},
-					Doc: "How much of its memory is in use before VMs have to give some back. PVE's default is 80.",
+					Doc: "The memory usage of the node above which ballooning reclaims memory from VMs. Defaults to `80`.",
 				},
 			}},
 		},

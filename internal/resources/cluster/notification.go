@@ -22,12 +22,12 @@ import (
 
 var notificationTarget = objects.Kind{
 	Name: "notification_target", Noun: "notification target", ID: "{name}",
-	Doc: "A destination for notifications: configure one of `gotify`, `sendmail`, `smtp` and `webhook`. A `proxmox_notification_matcher` selects what is sent to it. " +
+	Doc: "Manages a notification target, to which Proxmox VE sends notifications.\n\nConfigure exactly one of `gotify`, `sendmail`, `smtp` and `webhook`. A `proxmox_notification_matcher` selects what is sent to it. " +
 		"Targets and matchers share one namespace.",
-	List: "/cluster/notifications/targets", Item: "/cluster/notifications/endpoints/{type}/{name}", Made: "/cluster/notifications/endpoints/{type}",
-	Brief: true, Guarded: true, Lines: []string{"mailto", "mailto-user", "header", "secret", "delete"},
-	Types: []string{"gotify", "sendmail", "smtp", "webhook"},
-	Seen:  seeTarget, Sent: sendTarget, Check: checkTarget, Deletion: objects.Deletion{UsedBy: matchersOfTarget},
+	List: "/cluster/notifications/targets", Item: "/cluster/notifications/endpoints/{type}/{name}", CreatePath: "/cluster/notifications/endpoints/{type}",
+	Lookup: objects.ItemAlways, HasDigest: true, RepeatedKeys: []string{"mailto", "mailto-user", "header", "secret", "delete"},
+	Types:  []string{"gotify", "sendmail", "smtp", "webhook"},
+	Decode: seeTarget, Encode: sendTarget, Check: checkTarget, Deletion: objects.Deletion{UsedBy: matchersOfTarget},
 	Settings: settings.Group{
 		Settings: notificationSettings(),
 		Groups: []*settings.Group{
@@ -87,8 +87,8 @@ func notificationSettings() []settings.Setting {
 			Name: "name", Key: "name", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Doc: "Its name, of at most 32 characters.",
 			Form: settings.Text{Formats: []settings.Format{settings.AtMost(mostNotificationName)}, Validators: []validator.String{framework.ConfigName()}},
 		},
-		notificationText("comment", "comment", "What it is for: one line of at most 128 characters.", settings.AtMost(mostNotificationComment)),
-		{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether it is used. Defaults to `true`."},
+		notificationText("comment", "comment", "A comment: one line of at most 128 characters.", settings.AtMost(mostNotificationComment)),
+		{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether it is enabled."},
 	}
 }
 

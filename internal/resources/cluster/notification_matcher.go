@@ -19,12 +19,12 @@ const matchersPath = "/cluster/notifications/matchers"
 
 var notificationMatcher = objects.Kind{
 	Name: "notification_matcher", Noun: "notification matcher", ID: "{name}",
-	Doc:  "Sends the notifications that match to some targets. Without a condition all notifications match.",
-	List: matchersPath, Item: matchersPath + "/{name}", ByItem: true, Guarded: true,
-	Lines: []string{"target", "match-field", "match-calendar", "delete"},
+	Doc:  "Manages a notification matcher, which routes matching notifications to targets.\n\nWithout a condition all notifications match.",
+	List: matchersPath, Item: matchersPath + "/{name}", Lookup: objects.ItemOnChange, HasDigest: true,
+	RepeatedKeys: []string{"target", "match-field", "match-calendar", "delete"},
 	// Severities in several directives mean something else when the mode changes.
 	Always: []string{"match-severity"},
-	Seen:   seeMatcher, Sent: sendMatcher, Check: checkMatcher,
+	Decode: seeMatcher, Encode: sendMatcher, Check: checkMatcher,
 	Settings: settings.Group{Settings: append(notificationSettings(),
 		several("targets", "target", "Names of the targets, such as `mail-to-root`.", settings.Matching(`[A-Za-z][\w-]+`, "a set of names of notification targets")),
 		matchFields(),

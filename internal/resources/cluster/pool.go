@@ -21,16 +21,16 @@ var reserved = regexp.MustCompile(`/id-[0-9]+$`)
 
 var pool = objects.Kind{
 	Name: "pool", Noun: "pool", Plural: "pools", ID: "{name}",
-	Doc: "A pool, which groups guests and storages: what a user or a token may do with a pool, it may do with all that is in it. " +
-		"Guests join one by their own `pool`. It can be deleted once it is empty.",
-	List: "/pools", Item: "/pools?{poolid}", ByItem: true, Blank: true,
-	Scope: "pool",
-	Hides: func(pool proxmox.Object) bool { return reserved.MatchString(pool["poolid"]) },
+	Doc: "Manages a resource pool, which groups guests and storages.\n\nPermissions on a pool apply to all its members. " +
+		"A guest joins with its `pool` attribute. Only an empty pool can be destroyed.",
+	List: "/pools", Item: "/pools?{poolid}", Lookup: objects.ItemOnChange, UnsetByEmpty: true,
+	Scopes:      map[string]string{"pool": "name"},
+	HideInQuery: func(pool proxmox.Object) bool { return reserved.MatchString(pool["poolid"]) },
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "name", Key: "poolid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
 			Form: settings.Text{Validators: []validator.String{framework.PoolName()}},
-			Doc:  "The pool's name. One within another is named by both: `prod/web`, up to three deep.",
+			Doc:  "The pool's name. A nested pool is named with its parents, such as `prod/web`, up to three levels deep.",
 		},
 		{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: userText, Doc: "What the pool is for."},
 	}},

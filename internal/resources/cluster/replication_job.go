@@ -24,22 +24,22 @@ import (
 
 var replicationJob = objects.Kind{
 	Name: "replication_job", Noun: "replication job", ID: "{id}",
-	Doc: "A job that copies the volumes of a guest to another node, for guests that this provider has not made: its own have `replication`. Only volumes on ZFS are copied. " +
-		"With the job its copies go, which PVE does within some minutes. A job that exists already is taken over by an import alone.",
+	Doc: "Manages a storage replication job for a guest that this provider does not manage.\n\nFor managed guests use their `replication` attribute. Only volumes on ZFS are replicated. " +
+		"Destroying the job deletes its replicas, which takes Proxmox VE a few minutes. An existing job has to be imported.",
 	List: "/cluster/replication", Item: "/cluster/replication/{id}",
-	Adjust: keepTarget, Check: checkReplicationJob, Sent: sendReplicationJob, After: awaitRemoval, Guests: guestOfReplication,
+	Adjust: keepTarget, Check: checkReplicationJob, Encode: sendReplicationJob, After: awaitRemoval, Guests: guestOfReplication,
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
-			Name: "id", Key: "id", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Doc: "The guest's id, and the number of the job among those of the guest: `110-0`.",
+			Name: "id", Key: "id", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Doc: "The guest's VMID and the job's number, such as `110-0`.",
 			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[1-9][0-9]{2,8}-[0-9]{1,9}$`), `must be a guest's id and a number, such as "110-0"`)}},
 		},
 		{
 			Name: "target", Key: "target", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{Validators: []validator.String{framework.NodeName()}},
-			Doc: "The node that the volumes are copied to. Migrations make PVE swap the targets of a guest's jobs: there is no diff while the guest is on this node, or any of its jobs has it as target.",
+			Doc: "The node to replicate to. Migrations make Proxmox VE swap the targets of a guest's jobs: there is no diff while the guest is on this node, or any of its jobs has it as target.",
 		},
-		{Name: "schedule", Key: "schedule", Place: settings.Whole{}, Form: calendarEvent, Absent: types.StringValue("*/15"), Doc: "When what has changed is copied, such as `*/5` or `mon..fri 22:00`. PVE's default is `*/15`."},
-		{Name: "rate_mbps", Key: "rate", Place: settings.Whole{}, Form: settings.Number{Least: 1}, Doc: "How much is copied in a second at most, in MB."},
-		{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether it is copied at all. PVE's default is `true`."},
+		{Name: "schedule", Key: "schedule", Place: settings.Whole{}, Form: calendarEvent, Absent: types.StringValue("*/15"), Doc: "The replication schedule, as a calendar event such as `*/5` or `mon..fri 22:00`."},
+		{Name: "rate_mbps", Key: "rate", Place: settings.Whole{}, Form: settings.Number{Least: 1}, Doc: "The bandwidth limit in MB/s. Defaults to no limit."},
+		{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether the job is enabled."},
 		haComment(settings.Comment),
 		{Name: "source", Key: "source", Place: settings.Whole{}, Source: settings.Reported, Form: settings.Text{}, Doc: "The node that the guest is on."},
 	}},
@@ -88,8 +88,8 @@ func checkReplicationJob(ctx context.Context, c *objects.Change) {
 		return
 	}
 	if _, ours := config.Marker(); ours {
-		c.Diags.AddAttributeError(path.Root("id"), fmt.Sprintf("Guest %d has its own replication", vmid),
-			"It was made by this provider, and two places for one job would undo each other. Leave this resource out, and set in the guest's own:\n"+
+		c.Diags.AddAttributeError(path.Root("id"), fmt.Sprintf("Cannot manage a replication job for guest %d: it has its own replication attribute", vmid),
+			"This provider manages the guest, and the two resources would undo each other's changes. Remove this resource, and set this in the guest's:\n"+
 				fmt.Sprintf("  replication = { %s = {} }", c.Plan.Text("target")))
 	}
 }

@@ -17,11 +17,11 @@ import (
 
 var role = objects.Kind{
 	Name: "role", Noun: "role", Plural: "roles", ID: "{name}",
-	Doc: "A role: a set of privileges, which `proxmox_acl` gives to somebody on a path. " +
-		"With a role go all lines of the access control that name it.",
-	List: rolesPath, Item: "/access/roles/{roleid}", ByItem: true, Blank: true,
-	Seen: seenRole, Check: checkRole, Deletion: objects.Deletion{Warn: checkRoleDeletion},
-	Hides: func(role proxmox.Object) bool { return role["special"] == "1" },
+	Doc: "Manages a role: a set of privileges that `proxmox_acl` grants on a path.\n\n" +
+		"Destroying a role deletes all ACL entries that use it.",
+	List: rolesPath, Item: "/access/roles/{roleid}", Lookup: objects.ItemOnChange, UnsetByEmpty: true,
+	Decode: seenRole, Check: checkRole, Deletion: objects.Deletion{Warn: checkRoleDeletion},
+	HideInQuery: func(role proxmox.Object) bool { return role["special"] == "1" },
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "name", Key: "roleid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
@@ -29,7 +29,7 @@ var role = objects.Kind{
 		},
 		{
 			Name: "privileges", Key: "privs", Place: settings.Whole{}, Source: settings.Required, Absent: settings.TextSetOf(),
-			Form: settings.TextSet{Spelling: settings.NameList}, Doc: "What it allows, such as `VM.Audit`.",
+			Form: settings.TextSet{Spelling: settings.NameList}, Doc: "The role's privileges, such as `VM.Audit`.",
 		},
 	}},
 }
@@ -70,7 +70,7 @@ func checkRole(ctx context.Context, c *objects.Change) {
 	unknown := slices.DeleteFunc(wanted, func(each string) bool { return each == "" || slices.Contains(known["Administrator"], each) })
 	if err == nil && len(unknown) > 0 {
 		c.Diags.AddAttributeError(path.Root("privileges"), "This version of Proxmox VE does not know all of the privileges",
-			fmt.Sprintf("It has no %s. Its own role Administrator has all that there are: %s.", strings.Join(unknown, ", "), strings.Join(known["Administrator"], ", ")))
+			fmt.Sprintf("It has no %s. These privileges exist: %s.", strings.Join(unknown, ", "), strings.Join(known["Administrator"], ", ")))
 	}
 }
 

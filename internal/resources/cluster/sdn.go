@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	waits = " It waits until `proxmox_sdn_apply` applies it."
+	waits = "\n\nChanges stay pending until `proxmox_sdn_apply` applies them."
 
 	zonesPath = "/cluster/sdn/zones"
 	zonePath  = zonesPath + "/{zone}"
@@ -24,62 +24,62 @@ const (
 var (
 	sdnZone = objects.Kind{
 		Name: "sdn_zone", Noun: "SDN zone", ID: "{name}",
-		Doc:  "A zone of the cluster's networks, of one type: configure just that group." + waits,
-		List: zonesPath, Item: zonePath, Guarded: true,
-		Seen: seeZone, Sent: sendZone, Apart: completeZoneUpdate, Check: checkZone, Inspect: inspectZone, Deletion: zoneDeletion,
+		Doc:  "Manages an SDN zone of exactly one type: `simple`, `vlan`, `qinq`, `vxlan` or `evpn`." + waits,
+		List: zonesPath, Item: zonePath, HasDigest: true,
+		Decode: seeZone, Encode: sendZone, UpdateApart: completeZoneUpdate, Check: checkZone, Inspect: inspectZone, Deletion: zoneDeletion,
 		Types: []string{"simple", "vlan", "qinq", "vxlan", "evpn"},
 		Settings: settings.Group{
 			Settings: []settings.Setting{
 				sdnName("zone", shortName, "The zone's name: two to eight letters and digits."),
-				{Name: "nodes", Key: "nodes", Place: settings.Whole{}, Form: nodeNames, Doc: "The only nodes that have it; all unless set."},
-				{Name: "mtu", Key: "mtu", Place: settings.Whole{}, Form: settings.Integer{Least: 576, Most: 65520}, Doc: "The largest packet."},
+				{Name: "nodes", Key: "nodes", Place: settings.Whole{}, Form: nodeNames, Doc: "The nodes on which it is available. Defaults to all nodes."},
+				{Name: "mtu", Key: "mtu", Place: settings.Whole{}, Form: settings.Integer{Least: 576, Most: 65520}, Doc: "The MTU in bytes."},
 				{
 					Name: "ipam", Key: "ipam", Place: settings.Whole{}, Kept: true, Form: settings.Text{Stored: settings.OneLine, Formats: []settings.Format{pluginName}, Validators: []validator.String{notBlank}},
 					Doc: "The IPAM that assigns addresses, or `none`. A new zone defaults to `pve`; removing the attribute keeps what the zone has. It cannot change while the zone has subnets.",
 				},
-				checked(text("dns", "dns", "The DNS server of the SDN that registers names."), pluginName),
-				checked(text("dns_zone", "dnszone", "The DNS zone there. It requires `dns`."), settings.Matching(hostName, "a DNS name")),
-				checked(text("reverse_dns", "reversedns", "The DNS server of the SDN that registers addresses."), pluginName),
+				checked(text("dns", "dns", "The SDN DNS plugin in which host names are registered."), pluginName),
+				checked(text("dns_zone", "dnszone", "The DNS zone for the host names. It requires `dns`."), settings.Matching(hostName, "a DNS name")),
+				checked(text("reverse_dns", "reversedns", "The SDN DNS plugin for reverse DNS records."), pluginName),
 			},
 			Groups: []*settings.Group{
-				{Name: "simple", Doc: "A bridge on each node, which reaches no other node by itself.", Settings: []settings.Setting{
+				{Name: "simple", Doc: "A simple zone: an isolated bridge on each node.", Settings: []settings.Setting{
 					{Name: "dhcp", Key: "dhcp", Place: settings.Whole{}, Form: settings.Choice("dnsmasq"), Doc: "`dnsmasq` assigns addresses to guests, from the IPAM of the zone."},
 				}},
-				{Name: "vlan", Doc: "VLANs of a bridge.", Settings: []settings.Setting{required("bridge", "bridge", "The bridge, on each node.")}},
-				{Name: "qinq", Doc: "VLANs within a VLAN of a bridge.", Settings: []settings.Setting{
+				{Name: "vlan", Doc: "A VLAN zone on an existing bridge.", Settings: []settings.Setting{required("bridge", "bridge", "The bridge, on each node.")}},
+				{Name: "qinq", Doc: "A QinQ zone: VLANs stacked in a service VLAN of a bridge.", Settings: []settings.Setting{
 					required("bridge", "bridge", "The bridge, on each node."),
 					{Name: "tag", Key: "tag", Place: settings.Whole{}, Source: settings.Required, Form: settings.Integer{Least: 1, Most: 4094}, Doc: "The outer VLAN."},
-					{Name: "protocol", Key: "vlan-protocol", Place: settings.Whole{}, Form: settings.Choice("802.1q", "802.1ad"), Absent: types.StringValue("802.1q"), Doc: "The outer VLAN's protocol. The default is `802.1q`."},
+					{Name: "protocol", Key: "vlan-protocol", Place: settings.Whole{}, Form: settings.Choice("802.1q", "802.1ad"), Absent: types.StringValue("802.1q"), Doc: "The outer VLAN's protocol."},
 				}},
-				{Name: "vxlan", Doc: "Tunnels between nodes.", Settings: []settings.Setting{
+				{Name: "vxlan", Doc: "A VXLAN zone: layer 2 tunnels between nodes.", Settings: []settings.Setting{
 					{Name: "peers", Key: "peers", Place: settings.Whole{}, Source: settings.Required, Form: peerAddresses, Doc: "The nodes' addresses."},
-					{Name: "port", Key: "vxlan-port", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 65535}, Absent: types.Int64Value(4789), Doc: "The tunnels' port. The default is 4789."},
+					{Name: "port", Key: "vxlan-port", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 65535}, Absent: types.Int64Value(4789), Doc: "The UDP port of the tunnels."},
 				}},
-				{Name: "evpn", Doc: "Routed tunnels between nodes.", Settings: []settings.Setting{
+				{Name: "evpn", Doc: "An EVPN zone: routed VXLAN networks between nodes.", Settings: []settings.Setting{
 					checked(required("controller", "controller", "The `proxmox_sdn_controller`."), settings.Matching(`[a-zA-Z][\w-]+`, "the name of an SDN controller")),
 					{Name: "vrf_vxlan", Key: "vrf-vxlan", Place: settings.Whole{}, Source: settings.Required, Form: settings.Integer{Least: 1, Most: 16777215}, Doc: "The VXLAN id of the routing between the zone's networks."},
-					{Name: "exit_nodes", Key: "exitnodes", Place: settings.Whole{}, Form: nodeNames, Doc: "The nodes through which the zone reaches the world."},
-					checked(text("primary_exit_node", "exitnodes-primary", "The one of them that is used while it is there."), nodeName),
+					{Name: "exit_nodes", Key: "exitnodes", Place: settings.Whole{}, Form: nodeNames, Doc: "The exit nodes, which route traffic to external networks."},
+					checked(text("primary_exit_node", "exitnodes-primary", "The exit node that is preferred while it is available."), nodeName),
 				}},
 			},
 		},
 	}
 	sdnController = objects.Kind{
 		Name: "sdn_controller", Noun: "SDN controller", ID: "{name}",
-		Doc:  "What exchanges routes, of one type: configure just that group." + waits,
-		List: "/cluster/sdn/controllers", Item: "/cluster/sdn/controllers/{controller}", Guarded: true, Deletion: controllerDeletion,
+		Doc:  "Manages an SDN controller of exactly one type: `evpn`, `bgp` or `isis`." + waits,
+		List: "/cluster/sdn/controllers", Item: "/cluster/sdn/controllers/{controller}", HasDigest: true, Deletion: controllerDeletion,
 		Types: []string{"evpn", "bgp", "isis"},
 		Settings: settings.Group{
 			Settings: []settings.Setting{sdnName("controller", controllerName, "The controller's name: 2 to 64 letters, digits, `-` and `_`.")},
 			Groups: []*settings.Group{
-				{Name: "evpn", Doc: "Routes of EVPN zones. A cluster can have one such controller.", Settings: []settings.Setting{asn, peers}},
-				{Name: "bgp", Doc: "Routes of a node to others, by BGP.", Settings: []settings.Setting{
+				{Name: "evpn", Doc: "An EVPN controller, which exchanges the routes of EVPN zones. A cluster can have one such controller.", Settings: []settings.Setting{asn, peers}},
+				{Name: "bgp", Doc: "A BGP controller for one node.", Settings: []settings.Setting{
 					controllerNode, asn, peers,
-					{Name: "external", Key: "ebgp", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether the peers are of other autonomous systems."},
+					{Name: "external", Key: "ebgp", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether the peers are in other autonomous systems (eBGP)."},
 				}},
-				{Name: "isis", Doc: "Routes of a node to others, by IS-IS.", Settings: []settings.Setting{
-					controllerNode, required("domain", "isis-domain", "The domain."),
-					checked(required("network_entity", "isis-net", "The node's title, such as `47.0023.0000.0000.0001.00`."),
+				{Name: "isis", Doc: "An IS-IS controller for one node.", Settings: []settings.Setting{
+					controllerNode, required("domain", "isis-domain", "The IS-IS domain."),
+					checked(required("network_entity", "isis-net", "The node's network entity title (NET), such as `47.0023.0000.0000.0001.00`."),
 						settings.Matching(`[0-9a-fA-F]{2}(\.[0-9a-fA-F]{4}){3,9}\.[0-9a-fA-F]{2}`, "a network entity title, such as 47.0023.0000.0000.0001.00")),
 					{Name: "interfaces", Key: "isis-ifaces", Place: settings.Whole{}, Source: settings.Required, Form: requiredSet(interfaceFormat), Doc: "The node's interfaces."},
 				}},
@@ -88,8 +88,8 @@ var (
 	}
 	sdnVNet = objects.Kind{
 		Name: "sdn_vnet", Noun: "VNet", ID: "{name}",
-		Doc:  "A network of a zone. Once it is applied, guests are attached to it as to a bridge of its name." + waits,
-		List: vnetsPath, Item: vnetsPath + "/{vnet}", Guarded: true,
+		Doc:  "Manages an SDN VNet, a network in a zone to which guests attach as to a bridge of that name." + waits,
+		List: vnetsPath, Item: vnetsPath + "/{vnet}", HasDigest: true,
 		Check: checkVNet, Deletion: vnetDeletion,
 		Settings: settings.Group{Settings: []settings.Setting{
 			sdnName("vnet", shortName, "The network's name: two to eight letters and digits. No node may have a bridge of that name."),
@@ -116,8 +116,8 @@ var (
 	controllerNode = checked(fixed("node", "node", "The node."), nodeName)
 	peerAddresses  = requiredSet(settings.Accepting(func(text string) bool { return net.ParseIP(text) != nil }, "an IP address"))
 
-	asn   = settings.Setting{Name: "asn", Key: "asn", Place: settings.Whole{}, Source: settings.Required, Form: settings.Integer{Least: 1, Most: 4294967295}, Doc: "The autonomous system's number."}
-	peers = settings.Setting{Name: "peers", Key: "peers", Place: settings.Whole{}, Source: settings.Required, Form: peerAddresses, Doc: "Addresses of those it exchanges routes with."}
+	asn   = settings.Setting{Name: "asn", Key: "asn", Place: settings.Whole{}, Source: settings.Required, Form: settings.Integer{Least: 1, Most: 4294967295}, Doc: "The autonomous system number (ASN)."}
+	peers = settings.Setting{Name: "peers", Key: "peers", Place: settings.Whole{}, Source: settings.Required, Form: peerAddresses, Doc: "The IP addresses of the peers."}
 )
 
 // requiredSet is a set that PVE rejects where it is empty.

@@ -20,27 +20,27 @@ import (
 
 var sdnSubnet = objects.Kind{
 	Name: "sdn_subnet", Noun: "SDN subnet", ID: "{vnet}/{cidr}",
-	Doc:  "The addresses of a VNet." + waits,
-	List: subnetsPath, Item: subnetPath, Lines: []string{"dhcp-range"}, Guarded: true,
+	Doc:  "Manages a subnet of an SDN VNet." + waits,
+	List: subnetsPath, Item: subnetPath, RepeatedKeys: []string{"dhcp-range"}, HasDigest: true,
 	Calls:    &objects.Calls{Read: readSubnets, Write: writeSubnet, Delete: deleteSubnet},
 	Validate: validateSubnet, Check: checkSubnet, Deletion: subnetDeletion,
 	Settings: settings.Group{Settings: []settings.Setting{
-		{Name: "vnet", Key: "vnet", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{Validators: []validator.String{shortName}}, Doc: "The `proxmox_sdn_vnet` that it is of."},
-		{Name: "cidr", Key: "cidr", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{}, Doc: "The addresses, such as `10.10.0.0/24`."},
+		{Name: "vnet", Key: "vnet", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{Validators: []validator.String{shortName}}, Doc: "The `proxmox_sdn_vnet` that the subnet belongs to."},
+		{Name: "cidr", Key: "cidr", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{}, Doc: "The subnet in CIDR notation, such as `10.10.0.0/24`."},
 		{
 			Name: "gateway", Key: "gateway", Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{framework.IP()}},
-			Doc: "The gateway for the guests, which the nodes are in simple and EVPN zones.",
+			Doc: "The guests' gateway. In simple and EVPN zones the nodes take this address.",
 		},
 		{
 			Name: "snat", Key: "snat", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			Doc: "Whether guests reach the world under the node's address. Default: `false`.",
+			Doc: "Whether outgoing traffic is translated to the node's address (SNAT).",
 		},
 		{
 			Name: "dns_zone_prefix", Key: "dnszoneprefix", Place: settings.Whole{}, Form: settings.Text{Formats: []settings.Format{settings.Matching(hostName, "a DNS name")}},
-			Doc: "What comes before the zone's domain in the names of guests.",
+			Doc: "A prefix for the zone's domain in the DNS names of guests.",
 		},
-		{Name: "dhcp_dns_server", Key: "dhcp-dns-server", Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{framework.IP()}}, Doc: "The name server that guests are told by DHCP."},
-		{Name: "dhcp_ranges", Key: "dhcp-range", Place: settings.Whole{}, Form: settings.Items{Of: &dhcpRange}, Doc: "The addresses that are given out by DHCP."},
+		{Name: "dhcp_dns_server", Key: "dhcp-dns-server", Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{framework.IP()}}, Doc: "The DNS server that DHCP announces to guests."},
+		{Name: "dhcp_ranges", Key: "dhcp-range", Place: settings.Whole{}, Form: settings.Items{Of: &dhcpRange}, Doc: "The address ranges that DHCP assigns."},
 	}},
 }
 

@@ -79,8 +79,9 @@ func TestOnlyChosen(t *testing.T) {
 	}
 }
 
-// TestTwoSettings has two resources change a file of the node, each its own part.
-func TestTwoSettings(t *testing.T) {
+// TestNodeSettingsRetryAfterConcurrentChange has another resource change the same file of the
+// node. The fault fails the test unless it fires.
+func TestNodeSettingsRetryAfterConcurrentChange(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
 	lab.Spoil(t, pvelab.Fault{

@@ -22,13 +22,13 @@ const storagesPath = "/storage"
 
 var storage = objects.Kind{
 	Name: "storage", Noun: "storage", ID: "{name}",
-	Doc: "A storage of the cluster, of one type: configure just that group.\n\n" +
+	Doc: "Manages a storage of the cluster.\n\nConfigure exactly one type, such as `dir`, `nfs` or `pbs`. " +
 		"Destroying or replacing it deletes no volume and no backup. Proxmox VE does delete its password or keyring, its ACL entries and its place in pools, " +
 		"and guests with volumes there do not start: the plan names all of these. " +
 		"It also **erases the encryption key** of a `pbs` storage, so that is refused unless `allow_encryption_key_deletion` is set.",
-	List: storagesPath, Item: storagesPath + "/{storage}", Guarded: true, Scope: "storage",
+	List: storagesPath, Item: storagesPath + "/{storage}", HasDigest: true, Scopes: map[string]string{"storage": "name"},
 	Types:    []string{"dir", "nfs", "cifs", "lvm", "lvmthin", "zfspool", "btrfs", "pbs", "cephfs", "rbd", "iscsi", "esxi"},
-	Validate: validateStorage, Adjust: adoptBase, Check: checkStorage, Sent: sendStorage, Deletion: storageDeletion,
+	Validate: validateStorage, Adjust: adoptBase, Check: checkStorage, Encode: sendStorage, Deletion: storageDeletion,
 	Settings: settings.Group{
 		Settings: []settings.Setting{
 			{
@@ -40,16 +40,16 @@ var storage = objects.Kind{
 				Doc:  "What it may hold, of the content types that its type supports. The default depends on the type. `none` keeps guests off an `iscsi` storage that is the `base` of an `lvm` one.",
 				Form: settings.TextSet{Spelling: settings.NameList, Words: []string{"images", "rootdir", "vztmpl", "iso", "backup", "snippets", "import", "none"}, Validators: atLeastOne},
 			},
-			{Name: "nodes", Key: "nodes", Place: settings.Whole{}, Form: nodeNames, Doc: "The only nodes that have it; all unless set."},
-			{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether it can be used. The default is `true`."},
+			{Name: "nodes", Key: "nodes", Place: settings.Whole{}, Form: nodeNames, Doc: "The nodes on which it is available. Defaults to all nodes."},
+			{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether the storage is enabled."},
 			{
 				Name: "shared", Key: "shared", Place: settings.Whole{}, Form: settings.Boolean{}, Kept: true,
-				Doc: "Whether all nodes see the same there, though its type does not say so: a `dir` on a cluster file system, an `lvm` on a SAN. It makes nothing shared. " +
+				Doc: "Marks a storage whose content is the same on all nodes, such as a `dir` on a cluster file system or an `lvm` on a SAN. It does not share anything by itself. " +
 					"For `dir`, `btrfs`, `lvm` and `esxi`; network storages are always shared, `lvmthin` and `zfspool` never.",
 			},
 			{
 				Name: "max_protected_backups", Key: "max-protected-backups", Place: settings.Whole{}, Form: settings.Integer{Least: -1, Most: math.MaxInt32},
-				Doc: "How many protected backups each guest may have there; -1 is any number. Defaults to 5, and to any number for who may allocate storages. For types that can hold backups.",
+				Doc: "How many protected backups each guest may have there; -1 is any number. Defaults to 5, and to unlimited for users with `Datastore.Allocate`. For types that can hold backups.",
 			},
 			{
 				Name: "preallocation", Key: "preallocation", Place: settings.Whole{}, Form: settings.Choice("off", "metadata", "falloc", "full"), Absent: types.StringValue("metadata"),
@@ -63,17 +63,17 @@ var storage = objects.Kind{
 		},
 		Groups: []*settings.Group{
 			{Name: "retention", Settings: retention, Doc: "How many backups of each guest are kept there, unless a backup job sets its own. For types that can hold backups."},
-			{Name: "dir", Doc: "A folder of the nodes.", Settings: []settings.Setting{
+			{Name: "dir", Doc: "A directory on the nodes.", Settings: []settings.Setting{
 				folder,
-				{Name: "mountpoint", Key: "is_mountpoint", Place: settings.Whole{}, Form: settings.Text{Stored: sectionText}, Doc: "`yes`, or the path, where something has to be mounted there for it to be used. Otherwise an empty folder fills the node's own disk."},
-				{Name: "create_path", Key: "create-base-path", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Doc: "Whether the folder is made where it is missing. The default is `true`."},
+				{Name: "mountpoint", Key: "is_mountpoint", Place: settings.Whole{}, Form: settings.Text{Stored: sectionText}, Doc: "`yes`, or the path of a mount point: the storage is offline unless a file system is mounted there. Without it, a missing mount lets the storage fill the node's root disk."},
+				{Name: "create_path", Key: "create-base-path", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Doc: "Whether the directory is created if it does not exist."},
 			}},
 			{Name: "nfs", Doc: "An NFS export.", Settings: []settings.Setting{
-				storageServer, absolute(fixed("export", "export", "The path that it exports.")), mountOptions,
+				storageServer, absolute(fixed("export", "export", "The exported path.")), mountOptions,
 			}},
-			{Name: "cifs", Doc: "A share of Windows or Samba.", Settings: append([]settings.Setting{
+			{Name: "cifs", Doc: "An SMB/CIFS share.", Settings: append([]settings.Setting{
 				storageServer, fixed("share", "share", "The name of the share."),
-				text("username", "username", "Who signs in; a guest unless set."), checked(text("domain", "domain", "The user's domain."), settings.Matching(`.{1,256}`, "at most 256 bytes long")),
+				text("username", "username", "The user to log in as. Defaults to guest access."), checked(text("domain", "domain", "The user's domain."), settings.Matching(`.{1,256}`, "at most 256 bytes long")),
 				{Name: "smb_version", Key: "smbversion", Place: settings.Whole{}, Form: settings.Choice("default", "2.0", "2.1", "3", "3.0", "3.11"), Absent: types.StringValue("default"), Doc: "The version of the protocol."},
 				absolute(text("folder", "subdir", "A directory of the share that is used in place of all of it, such as `/pve`.")), mountOptions,
 			}, secret("password", "password", "The user's password")...)},
@@ -83,7 +83,7 @@ var storage = objects.Kind{
 					Name: "base", Key: "base", Place: settings.Whole{}, Fixed: true, Kept: true,
 					Form: settings.Text{Stored: sectionText, Formats: []settings.Format{settings.Matching(`[a-zA-Z][\w.-]*:\S+`, "a volume id, such as san:0.0.1.scsi-3600")}},
 					Doc: "The LUN of an `iscsi` storage that the volume group is on, as a volume id. Proxmox VE activates it first, and **creates the volume group on it** unless it is there. " +
-						"Changing it forces replacement; removing it changes nothing.",
+						"Removing the attribute changes nothing.",
 				},
 				{Name: "wipe_removed", Key: "saferemove", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether volumes are overwritten when they are deleted."},
 			}},
@@ -93,34 +93,34 @@ var storage = objects.Kind{
 			{Name: "zfspool", Doc: "A ZFS pool, or a file system in it.", Settings: []settings.Setting{
 				fixed("pool", "pool", "The pool, such as `tank/guests`."),
 				{Name: "block_size", Key: "blocksize", Place: settings.Whole{}, Form: settings.Text{Stored: sectionText}, Kept: true, Doc: "The block size of VMs' disks, such as `16k`."},
-				{Name: "thin", Key: "sparse", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether disks take room only as they are written."},
+				{Name: "thin", Key: "sparse", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether disks are thin-provisioned."},
 			}},
-			{Name: "btrfs", Doc: "A folder on a Btrfs file system.", Settings: []settings.Setting{folder}},
+			{Name: "btrfs", Doc: "A directory on a Btrfs file system.", Settings: []settings.Setting{folder}},
 			{Name: "pbs", Doc: "A datastore of a Proxmox Backup Server.", Settings: append([]settings.Setting{
 				storageServer, fixed("datastore", "datastore", "The datastore's name."),
 				text("namespace", "namespace", "The namespace in it."), port(8007), required("username", "username", "The user or the token, such as `backup@pbs!pve`."),
 				{
 					Name: "fingerprint", Key: "fingerprint", Place: settings.Whole{}, Form: normalized{normalize: textfile.Fingerprint},
-					Doc: "The SHA-256 fingerprint of the server's certificate, where no authority vouches for it. It may be given as `openssl` prints it.",
+					Doc: "The SHA-256 fingerprint of the server's certificate, for one that no trusted CA has signed. It may be given as `openssl` prints it.",
 				},
 			}, secret("password", "password", "The user's password, or the token's secret")...)},
 			{Name: "cephfs", Doc: "A Ceph file system.", Settings: append([]settings.Setting{
-				monitors, text("username", "username", "The Ceph user; `admin` unless set."),
+				monitors, text("username", "username", "The Ceph user. Defaults to `admin`."),
 				checked(text("file_system", "fs-name", "The file system's name, where there are several."), configName),
 				absolute(text("folder", "subdir", "The directory that is used, such as `/pve`.")),
 			}, secret("keyring", "keyring", "The user's secret")...)},
 			{Name: "rbd", Doc: "A Ceph pool for disks.", Settings: append([]settings.Setting{
-				text("pool", "pool", "The pool; `rbd` unless set."), monitors, text("username", "username", "The Ceph user; `admin` unless set."),
+				text("pool", "pool", "The Ceph pool. Defaults to `rbd`."), monitors, text("username", "username", "The Ceph user. Defaults to `admin`."),
 				text("data_pool", "data-pool", "The pool for the data, where that is an erasure-coded one."), text("namespace", "namespace", "The namespace in the pool."),
-				{Name: "kernel", Key: "krbd", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether the kernel maps the disks, as containers' always are."},
+				{Name: "kernel", Key: "krbd", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether VM disks are mapped by the kernel (KRBD), as container volumes always are."},
 			}, secret("keyring", "keyring", "The user's keyring")...)},
-			{Name: "iscsi", Doc: "The disks of an iSCSI target, as they are: usually an `lvm` storage is put on one.", Settings: []settings.Setting{
+			{Name: "iscsi", Doc: "The LUNs of an iSCSI target, usually as the base of an `lvm` storage.", Settings: []settings.Setting{
 				checked(fixed("portal", "portal", "Address of the portal, with its port where that is not 3260."), portal),
 				fixed("target", "target", "The target's name."),
 			}},
 			{Name: "esxi", Doc: "A VMware ESXi host, from which VMs are imported.", Settings: append([]settings.Setting{
-				checked(required("server", "server", "Name or address of the host."), hostOrAddress), required("username", "username", "Who signs in."), port(443),
-				{Name: "skip_certificate_check", Key: "skip-cert-verification", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether its certificate is taken unseen."},
+				checked(required("server", "server", "Name or address of the host."), hostOrAddress), required("username", "username", "The user to log in as."), port(443),
+				{Name: "skip_certificate_check", Key: "skip-cert-verification", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether to skip the verification of the host's TLS certificate."},
 			}, secret("password", "password", "The user's password")...)},
 		},
 	},
@@ -137,7 +137,7 @@ var (
 	volumeGroup   = checked(fixed("volume_group", "vgname", "The volume group's name."), lvmName)
 	// folder is kept without slashes that say nothing.
 	folder = settings.Setting{
-		Name: "path", Key: "path", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Doc: "The folder.",
+		Name: "path", Key: "path", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Doc: "The directory's path.",
 		Form: settings.Text{Stored: sectionText, Fold: path.Clean, Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
 	}
 	notBlank = stringvalidator.RegexMatches(regexp.MustCompile(`[^\s\pZ]`), "must not be empty")
@@ -146,7 +146,7 @@ var (
 	mountOptions = checked(text("options", "options", "Options for the mount, such as `vers=4.2`."), settings.Matching(`[^\s\x{85}\x{a0}]+`, "mount options with commas between them, and no blanks"))
 	monitors     = settings.Setting{
 		Name: "monitors", Key: "monhost", Place: settings.Whole{}, Form: setOf(settings.NameList, portal),
-		Doc: "Addresses of the monitors of a Ceph cluster elsewhere; none for the nodes' own.",
+		Doc: "The monitor addresses of an external Ceph cluster. Omit it for the cluster's own Ceph.",
 	}
 )
 
@@ -210,13 +210,13 @@ func fixed(name, key, doc string) settings.Setting {
 }
 
 func port(usual int64) settings.Setting {
-	return settings.Setting{Name: "port", Key: "port", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 65535}, Absent: types.Int64Value(usual), Doc: "Its port, where that is another one than usual."}
+	return settings.Setting{Name: "port", Key: "port", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 65535}, Absent: types.Int64Value(usual), Doc: "The server's port."}
 }
 
 // secret is a write-only text, with the version that has it sent again.
 func secret(name, key, doc string) []settings.Setting {
 	return []settings.Setting{
-		{Name: name + "_wo", Key: key, Source: settings.Secret, Form: settings.Text{}, Doc: doc + ", write-only: it is in no state and no plan."},
+		{Name: name + "_wo", Key: key, Source: settings.Secret, Form: settings.Text{}, Doc: doc + ". Write-only: it is not stored in the state or the plan."},
 		{Name: name + "_wo_version", Source: settings.Local, Form: settings.Integer{}, Doc: "Change it to send `" + name + "_wo` again."},
 	}
 }

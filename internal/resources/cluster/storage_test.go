@@ -56,7 +56,7 @@ func TestStorageTypes(t *testing.T) {
 	}
 	for _, config := range []protocol.Object{{"name": "two", "dir": protocol.Object{"path": "/a"}, "btrfs": protocol.Object{"path": "/b"}}, {"name": "none"}} {
 		_, diagnostics := lab.Manage(t, "proxmox_storage").Plan(t, config)
-		diagnostics.Single(t, "A storage is of one type")
+		diagnostics.Single(t, "it needs exactly one type")
 	}
 }
 

@@ -29,7 +29,7 @@ func TestUnseenIsNotGone(t *testing.T) {
 	line := lab.Manage(t, "proxmox_acl")
 	settle(t, lab, line, protocol.Object{"path": "/vms/101", "role": "PVEAuditor", "principal": "ann@pve"})
 	lab.Restrict(t, map[string]string{"/storage": "Datastore.Audit"})
-	line.Refresh(t).Warnings().Single(t, "Nobody can tell whether there still is")
+	line.Refresh(t).Warnings().Single(t, "Cannot tell whether")
 	if line.State == nil {
 		t.Error("it is taken for gone")
 	}
@@ -45,7 +45,7 @@ func TestSecretFile(t *testing.T) {
 	protocol.Must(t, os.WriteFile(file, []byte("mine"), 0o600))
 	config := protocol.Object{"user_id": "root@pam", "name": "ci", "secret_file": file}
 	_, diagnostics := lab.Manage(t, "proxmox_user_token").Plan(t, config)
-	diagnostics.Single(t, "There is another file already")
+	diagnostics.Single(t, "secret_file is an unrelated file")
 	protocol.Must(t, os.Remove(file))
 	for _, when := range []string{"2026", "2027"} {
 		config["rotate_when"] = when

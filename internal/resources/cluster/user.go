@@ -21,11 +21,11 @@ import (
 )
 
 var user = objects.Kind{
-	Name: "user", Noun: "user", Loses: []string{"groups"}, Plural: "users", ID: "{user_id}",
-	Doc: "A user. Deleting it also deletes its API tokens, its second factors and the ACL entries of the user and its tokens. " +
+	Name: "user", Noun: "user", ShrinkingSets: []string{"groups"}, Plural: "users", ID: "{user_id}",
+	Doc: "Manages a user.\n\nDestroying it also deletes its API tokens, its second factors and the ACL entries of the user and its tokens. " +
 		"`root@pam` can be imported and changed, and is never deleted: use a `removed` block to stop managing it.",
-	List: usersPath, Query: withTokens, Item: userPath, ByItem: true, Blank: true,
-	Check: checkUser, Apart: changePassword, Deletion: objects.Deletion{Refuse: keepRoot, Warn: checkUserDeletion},
+	List: usersPath, Query: withTokens, Item: userPath, Lookup: objects.ItemOnChange, UnsetByEmpty: true,
+	Check: checkUser, UpdateApart: changePassword, Deletion: objects.Deletion{Refuse: keepRoot, Warn: checkUserDeletion},
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "user_id", Key: "userid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
@@ -35,27 +35,27 @@ var user = objects.Kind{
 		{
 			Name: "password_wo", Key: "password", Place: settings.Whole{}, Source: settings.Secret,
 			Form: settings.Text{Validators: []validator.String{stringvalidator.UTF8LengthBetween(8, 64)}},
-			Doc: "The password, from 8 to 64 characters, for users of the realms `pve` and `pam`; it is kept nowhere. " +
-				"It is set with a new user. Later Proxmox VE takes another one from `root@pam` with its own password alone, and from no API token.",
+			Doc: "The password, from 8 to 64 characters, for users of the realms `pve` and `pam`. Write-only: it is not stored in the state or the plan. " +
+				"It is set when the user is created. Changing it later requires the provider to log in as `root@pam` with a password; an API token cannot.",
 		},
 		{
 			Name: "password_wo_version", Source: settings.Local, Form: settings.Integer{},
-			Doc: "Another number has `password_wo` set again.",
+			Doc: "Change it to set `password_wo` again.",
 		},
 		{
 			Name: "groups", Key: "groups", Place: settings.Whole{}, Absent: settings.TextSetOf(),
 			Form: settings.TextSet{Spelling: settings.NameList, Validators: []validator.Set{setvalidator.ValueStringsAre(framework.GroupName())}},
-			Doc:  "The groups that the user is in, all of them.",
+			Doc:  "All groups that the user belongs to.",
 		},
 		{
 			Name: "enabled", Key: "enable", Place: settings.Whole{}, Absent: types.BoolValue(true),
-			Form: settings.Boolean{}, Doc: "Whether the user and its tokens may sign in. Default: `true`.",
+			Form: settings.Boolean{}, Doc: "Whether the user and its API tokens can log in.",
 		},
-		{Name: "expires_at", Key: "expire", Place: settings.Whole{}, Absent: never, Form: moment, Doc: "When the user may no longer sign in, such as `2027-01-31T00:00:00Z`. Default: never."},
+		{Name: "expires_at", Key: "expire", Place: settings.Whole{}, Absent: never, Form: moment, Doc: "When the account expires, such as `2027-01-31T00:00:00Z`. Defaults to never."},
 		{Name: "first_name", Key: "firstname", Place: settings.Whole{}, Form: formatted(settings.NotZero, settings.AtMost(1024)), Doc: "The first name."},
 		{Name: "last_name", Key: "lastname", Place: settings.Whole{}, Form: formatted(settings.NotZero, settings.AtMost(1024)), Doc: "The last name."},
-		{Name: "email", Key: "email", Place: settings.Whole{}, Form: formatted(settings.OneLine, mailAddress, settings.AtMost(254)), Doc: "The address to which Proxmox VE writes."},
-		{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: formatted(settings.NotZero, settings.AtMost(2048)), Doc: "Who it is."},
+		{Name: "email", Key: "email", Place: settings.Whole{}, Form: formatted(settings.OneLine, mailAddress, settings.AtMost(254)), Doc: "The user's email address."},
+		{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: formatted(settings.NotZero, settings.AtMost(2048)), Doc: "A comment."},
 	}},
 }
 
@@ -93,7 +93,7 @@ func checkUserDeletion(ctx context.Context, c *objects.Change) {
 	if me, _ := c.Client.Caller(); c.Diags.HasError() {
 		return
 	} else if id == me {
-		addLockout(c, "It signs in as "+id+" itself.")
+		addLockout(c, "The provider logs in as "+id+".")
 		return
 	}
 	own := userIDs.Encode(id)
@@ -120,7 +120,7 @@ func checkUser(ctx context.Context, c *objects.Change) {
 		return
 	}
 	if me, _ := c.Client.Caller(); id == me && cannotSignIn(c.Plan) {
-		addLockout(c, "It signs in as "+id+" itself.")
+		addLockout(c, "The provider logs in as "+id+".")
 	} else if id == me {
 		keepWay(ctx, c, "/access/groups", "User.Modify", func(me *caller) { me.join(c.Plan.List("groups")) })
 	}
@@ -134,13 +134,13 @@ func checkPassword(c *objects.Change) {
 	if c.Client.IsRoot() || !settings.IsKnown(after) || settings.IsSame(before, after) {
 		return // Who says no version any more asks for no other password.
 	}
-	const why = "Proxmox VE takes another password of a user from root@pam alone, signed in by its own password, and from no API token. "
+	const why = "Proxmox VE accepts a password change only from root@pam logged in with a password, and from no API token. "
 	if settings.IsNull(before) {
 		c.Diags.AddAttributeWarning(path.Root("password_wo"), "The password of a user stays as it is", why+"The configured one is treated as the one that "+was+" has already.")
 		return
 	}
 	c.Diags.AddAttributeError(path.Root("password_wo_version"), "The password of "+was+" cannot be changed by this provider", why+
-		fmt.Sprintf("Set it on a node (pveum passwd %s) and leave password_wo_version as it was, or sign the provider in as root@pam with a password.", was))
+		fmt.Sprintf("Set it on a node (pveum passwd %s) and leave password_wo_version as it was, or have the provider log in as root@pam with a password.", was))
 }
 
 // changePassword sets the password of a user who is there.

@@ -20,15 +20,15 @@ import (
 
 var userToken = objects.Kind{
 	Name: "user_token", Noun: "token", ID: "{user_id}!{name}",
-	Doc: "An API token of a user. Proxmox VE tells its secret once: it is kept in the state, or in a file instead. " +
-		"An imported token has none here, until another `rotate_when` makes it anew.",
+	Doc: "Manages an API token of a user.\n\nProxmox VE returns the secret only once, at creation. It is stored in the state, or in `secret_file` instead. " +
+		"An imported token has no secret here until a change of `rotate_when` recreates it.",
 	List: usersPath, Query: withTokens, Parts: tokensOf,
-	Item: tokenPath, Made: tokenPath, In: userPath, ByItem: true, Blank: true,
-	Check: checkToken, Told: keepSecret, Deletion: objects.Deletion{Warn: checkTokenDeletion},
+	Item: tokenPath, CreatePath: tokenPath, In: userPath, Lookup: objects.ItemOnChange, UnsetByEmpty: true,
+	Check: checkToken, KeepResponse: keepSecret, Deletion: objects.Deletion{Warn: checkTokenDeletion},
 	Settings: settings.Group{Arrange: arrangeSecret, Settings: []settings.Setting{
 		{
 			Name: "user_id", Key: "userid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
-			Form: userID, Doc: "Whose token it is, such as `ann@pve`.",
+			Form: userID, Doc: "The user that the token belongs to, such as `ann@pve`.",
 		},
 		{
 			Name: "name", Key: "tokenid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
@@ -36,17 +36,17 @@ var userToken = objects.Kind{
 		},
 		{
 			Name: "privilege_separation", Key: "privsep", Place: settings.Whole{}, Absent: types.BoolValue(true), Form: settings.Boolean{},
-			Doc: "Whether the token has only the rights that `proxmox_acl` gives to it, and its user has, too. Without it the token has all of its user's. Default: `true`.",
+			Doc: "Whether the token has only the permissions that `proxmox_acl` grants to it and that its user has too. If `false`, it has all of its user's.",
 		},
-		{Name: "expires_at", Key: "expire", Place: settings.Whole{}, Absent: never, Form: moment, Doc: "When the token ends, such as `2027-01-31T00:00:00Z`. Default: never."},
+		{Name: "expires_at", Key: "expire", Place: settings.Whole{}, Absent: never, Form: moment, Doc: "When the token expires, such as `2027-01-31T00:00:00Z`. Defaults to never."},
 		{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: userText, Doc: "What the token is for."},
 		{
 			Name: "rotate_when", Source: settings.Local, Fixed: true, Form: settings.Text{},
-			Doc: "Any text: another one makes the token anew, with another secret. Its rights go with the old one, and come back with each `proxmox_acl` whose `principal` is this `token_id`.",
+			Doc: "Any text; change it to rotate the secret. The old token's ACL entries are deleted with it, and each `proxmox_acl` whose `principal` refers to `token_id` is recreated.",
 		},
 		{
 			Name: "secret_file", Source: settings.Local, Fixed: true, Form: settings.Text{},
-			Doc: "A file on the machine where Terraform runs, into which the secret is written, for its owner alone to read (mode 0600). The state has none then.",
+			Doc: "A file on the machine that runs Terraform, to which the secret is written (mode 0600) instead of the state.",
 		},
 		{Name: "token_id", Key: "full-tokenid", Place: settings.Whole{}, Source: settings.Reported, Kept: true, Form: settings.Text{Stored: userIDs}, Doc: "The token's full id, such as `ann@pve!ci`."},
 		{Name: "secret", Key: "value", Place: settings.Whole{}, Source: settings.Reported, Kept: true, Form: settings.Text{Sensitive: true}, Doc: "The secret; null where it is in `secret_file`, or after an import."},
@@ -82,22 +82,22 @@ func arrangeSecret(config, planned, held map[string]attr.Value) {
 func checkToken(ctx context.Context, c *objects.Change) {
 	file := c.Plan.Text("secret_file")
 	if _, err := os.Stat(filepath.Dir(file)); file != "" && err != nil {
-		c.Diags.AddAttributeError(path.Root("secret_file"), "There is no folder for the token's secret", err.Error()+". Make it first.")
+		c.Diags.AddAttributeError(path.Root("secret_file"), "The directory of secret_file does not exist", err.Error()+". Create it first.")
 	} else if file != "" && file != c.State.Text("secret_file") && !holdsSecret(file) {
-		c.Diags.AddAttributeError(path.Root("secret_file"), "There is another file already", file+" holds no secret of a token, and is not written over. Choose another name, or remove it.")
+		c.Diags.AddAttributeError(path.Root("secret_file"), "Cannot write the token's secret: secret_file is an unrelated file", file+" does not contain a token secret, and is not overwritten. Choose another name, or remove it.")
 	}
 	if !c.State.Exists() || c.Deletes {
 		return
 	}
 	if comment := c.Plan.Values["comment"]; userText.Print(c.State.Values["comment"]) != "" && !comment.IsUnknown() && userText.Print(comment) == "" {
 		if version, err := c.Client.Cluster.Version(ctx); err == nil && !version.AtLeast(9, 1) {
-			c.Diags.AddAttributeError(path.Root("comment"), "The comment of a token cannot be emptied", fmt.Sprintf("Proxmox VE can from 9.1 on, and this is %s. Give it another one.", version))
+			c.Diags.AddAttributeError(path.Root("comment"), "The comment of a token cannot be emptied", fmt.Sprintf("Proxmox VE supports that from 9.1 on, and this is %s. Set another comment instead.", version))
 		}
 	}
 	_, me := c.Client.Caller()
 	switch token := tokenID(c.State); {
 	case token == me && cannotSignIn(c.Plan):
-		addLockout(c, "It signs in with this very token.")
+		addLockout(c, "The provider authenticates with this token.")
 	case token == me && !settings.IsFalse(c.Plan.Values["privilege_separation"]):
 		keepWay(ctx, c, "/access/groups", "User.Modify", func(me *caller) { me.separated = true })
 	}
@@ -109,7 +109,7 @@ func tokenID(token settings.Document) string { return token.Text("user_id") + "!
 func checkTokenDeletion(ctx context.Context, c *objects.Change) {
 	token := tokenID(c.State)
 	if _, me := c.Client.Caller(); token == me {
-		addLockout(c, "It signs in with this very token.")
+		addLockout(c, "The provider authenticates with this token.")
 		return
 	}
 	own := userIDs.Encode(token)
@@ -133,7 +133,7 @@ func keepSecret(token settings.Document, told proxmox.Object) error {
 		return nil
 	}
 	if !holdsSecret(file) {
-		return fmt.Errorf("%s holds something else, and is not written over: make the token anew with another secret_file", file)
+		return fmt.Errorf("%s does not contain a token secret, and is not overwritten: recreate the token with another secret_file", file)
 	}
 	if err := os.Remove(file); err != nil && !os.IsNotExist(err) {
 		return fmt.Errorf("write the secret: %w", err) // One that is there keeps its mode.

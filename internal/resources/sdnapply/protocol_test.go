@@ -53,7 +53,7 @@ func TestNodeThatFails(t *testing.T) {
 	_, err := lab.Faults().AddTask(pvelab.TaskFault{Type: "srvreload", Exit: "ifreload failed"})
 	protocol.Must(t, err)
 	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/sdn/zones", byhand.Params{"zone": "lab", "type": "simple"}, nil))
-	lab.Manage(t, "proxmox_sdn_apply").Apply(t, protocol.Object{}).Single(t, "Not all nodes have the networks", "zone lab on node pve1 (pending)")
+	lab.Manage(t, "proxmox_sdn_apply").Apply(t, protocol.Object{}).Single(t, "is not available on all nodes", "zone lab on node pve1 (pending)")
 }
 
 // TestWaitingInterfaces are told of: they are applied with the networks.

@@ -42,15 +42,15 @@ type model struct {
 // Schema describes the resource.
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Applies what waits of the cluster's networks, once, after all that it names: Proxmox VE keeps changes of zones, VNets, subnets and controllers back until then. " +
-			"It applies what anybody has changed, and reloads the network of every node, with interfaces that wait there. " +
-			"A plan that finds something waiting applies it, too.\n\n" +
-			"When all is destroyed, this goes before what it names, whose deletion would wait. Have them depend on a second one, which goes last.",
+		MarkdownDescription: "Applies the pending SDN changes of the cluster, once, after the resources that it names.\n\nProxmox VE keeps changes of zones, VNets, subnets and controllers pending until then. " +
+			"It applies everybody's pending SDN changes, and reloads the network of every node, including pending interface changes. " +
+			"Any pending SDN change shows as a diff.\n\n" +
+			"In a destroy, this resource goes before those that it names, so their deletion would stay pending. Make them depend on a second `proxmox_sdn_apply`, which is destroyed last.",
 		Attributes: map[string]schema.Attribute{
 			"triggers": schema.DynamicAttribute{
-				Optional: true, MarkdownDescription: "What it waits for, and is applied for when it changes: `[proxmox_sdn_zone.lab, proxmox_sdn_vnet.web]`.",
+				Optional: true, MarkdownDescription: "The resources to wait for; a change of any of them applies the SDN again. For example `[proxmox_sdn_zone.lab, proxmox_sdn_vnet.web]`.",
 			},
-			"applied":  computed.Bool("Whether nothing waits."),
+			"applied":  computed.Bool("Whether the SDN has no pending changes."),
 			"timeouts": timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true}),
 		},
 	}
@@ -66,9 +66,9 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	plan.Applied = types.BoolValue(true)
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, &plan)...)
 	if r.Ready() && !resp.Plan.Raw.Equal(req.State.Raw) && r.MayChange(ctx, req, resp) {
-		use := framework.Use{Capability: "sdn_apply", Action: "apply the cluster's networks"}
+		use := framework.Use{Capability: "sdn_apply", Action: "apply the SDN configuration"}
 		if use.Check(ctx, r.Data.Client, &resp.Diagnostics) {
-			framework.AddError(&resp.Diagnostics, "look what waits of the cluster's networks", expect(ctx, r.Data.Client))
+			framework.AddError(&resp.Diagnostics, "read the pending SDN changes", expect(ctx, r.Data.Client))
 		}
 		warnOfInterfaces(ctx, r.Data.Client, &resp.Diagnostics)
 	}
@@ -86,8 +86,8 @@ func warnOfInterfaces(ctx context.Context, client *proxmox.Client, diags *diag.D
 			continue
 		}
 		if network, err := client.View.NetworkConfig(ctx, node.Node); err == nil && network.Waiting != "" {
-			diags.AddWarning("Changes of interfaces wait on node "+node.Node+", and are applied, too",
-				"If they are not to be, revert them in Proxmox VE's interface under System > Network of the node. They are:\n"+network.Waiting)
+			diags.AddWarning("Pending interface changes on node "+node.Node+" are applied with the SDN",
+				"To avoid that, revert them in the web interface under System > Network of the node. They are:\n"+network.Waiting)
 		}
 	}
 }
@@ -120,7 +120,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	defer cancel()
 	waiting, err := anythingWaits(ctx, client)
 	if err != nil {
-		framework.AddError(&resp.Diagnostics, "look what waits of the cluster's networks", err)
+		framework.AddError(&resp.Diagnostics, "read the pending SDN changes", err)
 		return
 	}
 	state.Applied = types.BoolValue(!waiting)
@@ -151,7 +151,7 @@ func apply(ctx context.Context, client *proxmox.Client, own framework.OwnTimeout
 	if err == nil && waiting {
 		_, err = client.Objects.Change(ctx, http.MethodPut, "/cluster/sdn", nil, nil)
 	}
-	framework.AddError(diags, "apply the cluster's networks", err)
+	framework.AddError(diags, "apply the SDN configuration", err)
 	if err == nil && waiting {
 		warnOfNodes(ctx, client, diags)
 	}
@@ -162,7 +162,7 @@ func apply(ctx context.Context, client *proxmox.Client, own framework.OwnTimeout
 // nothing waits any more. Nodes that cannot be asked get them when they are back.
 func warnOfNodes(ctx context.Context, client *proxmox.Client, diags *diag.Diagnostics) {
 	nodes, err := client.View.Nodes(ctx)
-	framework.AddWarning(diags, "see whether all nodes have the networks", err)
+	framework.AddWarning(diags, "check the SDN status of the nodes", err)
 	var lacking []string
 	for _, node := range nodes {
 		if !node.Online() {
@@ -176,8 +176,8 @@ func warnOfNodes(ctx context.Context, client *proxmox.Client, diags *diag.Diagno
 		}
 	}
 	if len(lacking) > 0 {
-		diags.AddWarning("Not all nodes have the networks", "Proxmox VE has applied them, and says of these that they are not there: "+strings.Join(lacking, ", ")+
-			". Guests cannot use them there. The node's log of the task \"SRV networking - Reload\" says why; once that is mended, apply its configuration under System > Network.")
+		diags.AddWarning("The SDN was applied, but is not available on all nodes", "Proxmox VE reports these zones as not available: "+strings.Join(lacking, ", ")+
+			". Guests cannot use them there. The node's log of the task \"SRV networking - Reload\" shows why; once that is fixed, apply its configuration under System > Network.")
 	}
 }
 

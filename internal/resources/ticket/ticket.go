@@ -36,21 +36,21 @@ func (r *resource) Schema(_ context.Context, _ ephemeral.SchemaRequest, resp *ep
 		return []validator.String{stringvalidator.AlsoRequires(path.MatchRoot(other))}
 	}
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "A ticket: a user's sign-in, for what takes no API token, such as other providers and scripts. " +
-			"It holds for two hours, and is in no plan and no state. Terraform knows ephemeral resources from 1.10 on, OpenTofu from 1.11 on.",
+		MarkdownDescription: "Logs a user in and returns the authentication ticket, for providers and scripts that cannot use an API token.\n\n" +
+			"The ticket is valid for two hours, and is not stored in the state or the plan. Ephemeral resources need Terraform 1.10 or OpenTofu 1.11.",
 		Attributes: map[string]schema.Attribute{
 			"username": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: append(both("password"), framework.UserID()),
-				MarkdownDescription: "Who signs in, such as `ann@pve`. Default: the provider's own user, where it signs in with a password.",
+				MarkdownDescription: "The user to log in as, such as `ann@pve`. Defaults to the provider's user, if it logs in with a password.",
 			},
 			"password": schema.StringAttribute{
 				Optional: true, Sensitive: true, Validators: both("username"), MarkdownDescription: "The user's password.",
 			},
 			"ticket": schema.StringAttribute{
-				Computed: true, Sensitive: true, MarkdownDescription: "The ticket, which each call sends as the cookie `PVEAuthCookie`.",
+				Computed: true, Sensitive: true, MarkdownDescription: "The ticket, to send with each request as the cookie `PVEAuthCookie`.",
 			},
 			"csrf_prevention_token": schema.StringAttribute{
-				Computed: true, Sensitive: true, MarkdownDescription: "What each call that changes something sends as the header `CSRFPreventionToken`.",
+				Computed: true, Sensitive: true, MarkdownDescription: "The token to send with each write request as the header `CSRFPreventionToken`.",
 			},
 		},
 	}
@@ -65,7 +65,7 @@ func (r *resource) Open(ctx context.Context, req ephemeral.OpenRequest, resp *ep
 	if m.Username.IsNull() {
 		user, token := client.Caller()
 		if token != "" {
-			resp.Diagnostics.AddAttributeError(path.Root("username"), "Nobody to sign in", "The provider has an API token, for which there are no tickets. Give username and password.")
+			resp.Diagnostics.AddAttributeError(path.Root("username"), "Cannot get a ticket: no user to log in as", "The provider uses an API token, and tickets need a password. Set username and password.")
 			return
 		}
 		m.Username = types.StringValue(user)
@@ -75,7 +75,7 @@ func (r *resource) Open(ctx context.Context, req ephemeral.OpenRequest, resp *ep
 
 	ticket, err := client.Access.SignIn(ctx, m.Username.ValueString(), m.Password.ValueString())
 	if err != nil {
-		framework.AddError(&resp.Diagnostics, "sign in "+m.Username.ValueString(), err)
+		framework.AddError(&resp.Diagnostics, "log in as "+m.Username.ValueString(), err)
 		return
 	}
 	m.Ticket, m.CSRF = types.StringValue(ticket.Value), types.StringValue(ticket.CSRF)
