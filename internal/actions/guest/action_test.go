@@ -60,9 +60,7 @@ func TestBackup(t *testing.T) {
 			}
 		}
 		// An answer that is lost makes no second backup.
-		if _, err := lab.Faults().Add(pvelab.Fault{Method: http.MethodPost, Path: "/nodes/pve1/vzdump", Drop: pvelab.DropAfter}); err != nil {
-			t.Fatal(err)
-		}
+		lab.Spoil(t, pvelab.Fault{Method: http.MethodPost, Path: "/nodes/pve1/vzdump", Drop: pvelab.DropAfter})
 		done(t, lab, "proxmox_backup", protocol.Object{"vmid": vm, "storage": "local", "protected": true})
 		if made := lab.Counters().Snapshot().Requests["POST /nodes/{node}/vzdump"]; made != 3 {
 			t.Errorf("PVE was asked for %d backups", made)

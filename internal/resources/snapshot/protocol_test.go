@@ -130,9 +130,7 @@ func TestLostAnswer(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")
 	for _, method := range []string{http.MethodPost, http.MethodDelete} {
-		if _, err := lab.Faults().Add(pvelab.Fault{Method: method, Path: path + ".*", Drop: pvelab.DropAfter}); err != nil {
-			t.Fatal(err)
-		}
+		lab.Spoil(t, pvelab.Fault{Method: method, Path: path + ".*", Drop: pvelab.DropAfter})
 	}
 	snapshot := lab.Manage(t, kind)
 	apply(t, lab, snapshot, named(nil))
