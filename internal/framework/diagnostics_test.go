@@ -157,7 +157,7 @@ func TestAddError(t *testing.T) {
 		"a stranger that nobody took for ours": {
 			&proxmox.OwnershipError{Standing: proxmox.Stranger, VMID: 20000, Node: "pve1", Detail: "it carries no marker"},
 			[]string{"not managed by this provider"},
-			[]string{"VM 20000 on pve1 was not made here", "Nothing was done", "adopt:20000"},
+			[]string{"VM 20000 on pve1 is an unmanaged guest", "Nothing was done", "adopt:20000"},
 		},
 		"a guest that is gone": {
 			&proxmox.OwnershipError{Standing: proxmox.Gone, VMID: 20000, UID: "7d9c1f6e-0000-4000-8000-000000000001"},

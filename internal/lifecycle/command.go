@@ -72,18 +72,18 @@ type UnfitError struct {
 }
 
 func (e *UnfitError) Error() string {
-	when := "not yet"
+	when := "in this state"
 	if e.Never {
-		when = "never"
+		when = "for this guest"
 	}
-	return fmt.Sprintf("%s does not fit, %s: %s", e.Command, when, e.Reason)
+	return fmt.Sprintf("%s is not possible %s: %s", e.Command, when, e.Reason)
 }
 
 // Command obeys a command about a VM's power and waits until it shows: HA takes
 // a start or a stop as a request. A VM that has the power already is left alone.
 func Command(ctx context.Context, c *proxmox.Client, p PowerCommand) error {
 	if p.Foreign && !slices.Contains(foreignVerbs, p.Verb) {
-		return &UnfitError{Command: string(p.Verb), Never: true, Reason: "VMs of others are started, stopped and shut down, and nothing else"}
+		return &UnfitError{Command: string(p.Verb), Never: true, Reason: "unmanaged VMs can only be started, stopped and shut down"}
 	}
 	permit, err := c.Gate.Power(ctx, p.guest(), p.Foreign)
 	if err != nil {
@@ -134,9 +134,9 @@ func (p PowerCommand) fits(status proxmox.GuestStatus) error {
 	case p.Verb == VerbResume && !status.Paused():
 		return unfit("is not paused")
 	case status.Paused() && (p.Verb == VerbReboot || p.Verb == VerbShutdown && !p.ForceStop):
-		return unfit("is paused: its system hears nothing")
+		return unfit("is paused: its operating system cannot respond")
 	case p.Foreign && p.Verb == VerbStart && status.Paused():
-		return unfit("is paused, and nobody else's VM is resumed")
+		return unfit("is paused, and an unmanaged VM is never resumed")
 	case p.Verb == VerbReboot && bool(status.HA.Managed) && status.HA.State == proxmox.HAError:
 		return unfit("is in HA's error state")
 	}

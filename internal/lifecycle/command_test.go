@@ -96,16 +96,16 @@ func TestCommandRefuses(t *testing.T) {
 		says    string
 	}{
 		"reboot a stopped":        {VerbReboot, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), now("stopped")), "VM 10000 does not run"},
-		"reboot a paused":         {VerbReboot, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), now("paused")), "hears nothing"},
+		"reboot a paused":         {VerbReboot, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), now("paused")), "cannot respond"},
 		"reboot what HA gave up":  {VerbReboot, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), inError), "error state"},
 		"pause a stopped":         {VerbPause, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), now("stopped")), "does not run"},
 		"resume a running":        {VerbResume, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), now("running")), "is not paused"},
-		"shut a paused down":      {VerbShutdown, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), now("paused")), "hears nothing"},
+		"shut a paused down":      {VerbShutdown, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), now("paused")), "cannot respond"},
 		"start a template":        {VerbStart, false, true, pvetest.Found(template), "is a template, which never runs"},
-		"pause a stranger":        {VerbPause, true, true, nil, "started, stopped and shut down, and nothing else"},
+		"pause a stranger":        {VerbPause, true, true, nil, "only be started, stopped and shut down"},
 		"resume a stranger":       {VerbResume, true, true, nil, "nothing else"},
 		"reboot a stranger":       {VerbReboot, true, true, nil, "nothing else"},
-		"start a paused stranger": {VerbStart, true, false, pvetest.Steps(pvetest.Found(pvetest.ForeignHere), now("paused")), "is paused, and nobody else's VM is resumed"},
+		"start a paused stranger": {VerbStart, true, false, pvetest.Steps(pvetest.Found(pvetest.ForeignHere), now("paused")), "is paused, and an unmanaged VM is never resumed"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -93,8 +93,8 @@ type UnfinishedError struct {
 }
 
 func (e *UnfinishedError) Error() string {
-	return fmt.Sprintf("%s was begun by a run that did not finish it (uid %s): import it by its id, %d, and the next apply finishes it, "+
-		"or destroy it in Proxmox VE; no second one is made", proxmox.NameGuest(e.Kind, e.VMID, e.Name, e.Node), e.UID, e.VMID)
+	return fmt.Sprintf("%s is incomplete because an earlier run did not finish it (uid %s): import it by its id, %d, and the next apply finishes it, or "+
+		"destroy it in Proxmox VE; no duplicate is created", proxmox.NameGuest(e.Kind, e.VMID, e.Name, e.Node), e.UID, e.VMID)
 }
 
 // CreateClone makes a VM: it waits for clones in the range that might turn out
@@ -107,7 +107,7 @@ func (e *UnfinishedError) Error() string {
 // other error Created.Guest is filled if something of ours is, or may be, left.
 func CreateClone(ctx context.Context, c *proxmox.Client, s CloneSpec) (Created, error) {
 	if bounds := c.VMIDRange(); bounds.Contains(s.Template) {
-		return Created{}, fmt.Errorf("template %d lies inside the range of guest ids %s, where nothing but guests made here may be", s.Template, bounds)
+		return Created{}, fmt.Errorf("template %d is inside the range of guest ids %s, which is reserved for guests that the provider creates", s.Template, bounds)
 	}
 	kind, capability := proxmox.KindVM, "vm.create"
 	if s.Kind == proxmox.KindContainer {

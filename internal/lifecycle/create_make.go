@@ -205,8 +205,8 @@ func (k *making) leftover(cause error) (outcome, error) {
 // behind for ever where that fails. Its lock keeps any token from destroying it.
 func (k *making) remains(s proxmox.Sight) string {
 	tool := map[proxmox.Kind]string{proxmox.KindVM: "qm", proxmox.KindContainer: "pct"}[k.kind]
-	return fmt.Sprintf("Proxmox VE could not begin to make %[1]s %[2]d, and has left an empty entry that is locked: "+
-		"to remove it, run \"%[3]s unlock %[2]d && %[3]s destroy %[2]d\" on node %[4]s", k.kind, k.tried, tool, s.Node())
+	return fmt.Sprintf("Proxmox VE failed to create %[1]s %[2]d, and has left an empty entry that is locked: to remove it, run \"%[3]s unlock %[2]d && %[3]s "+
+		"destroy %[2]d\" on node %[4]s", k.kind, k.tried, tool, s.Node())
 }
 
 // failed reports an error, and the guest if there is or may be one.

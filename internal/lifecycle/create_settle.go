@@ -27,7 +27,7 @@ func settle(ctx context.Context, c *proxmox.Client, o order) (*settling, error) 
 			err = c.Clock.Sleep(ctx, lookPause)
 		}
 		if err != nil && ctx.Err() != nil && len(s.open) > 0 {
-			return nil, fmt.Errorf("%s may be the guest %q of an earlier run and is still being cloned, so that no second one was made: %w",
+			return nil, fmt.Errorf("%s may be the guest %q of an earlier run and is still being cloned, so no duplicate was created: %w",
 				s.names(), o.name, err)
 		}
 		if err != nil {
@@ -196,7 +196,7 @@ func (s *settling) examineElsewhere(ctx context.Context, vmid int, node string) 
 
 // silent warns of what could not be proven.
 func (s *settling) silent(node string) {
-	s.warnings = appendNew(s.warnings, fmt.Sprintf("node %s does not answer, so that it is not proven that none of its guests is an unfinished %q of an earlier run",
+	s.warnings = appendNew(s.warnings, fmt.Sprintf("node %s does not respond, so the provider cannot check it for an unfinished %q of an earlier run",
 		node, s.name))
 }
 

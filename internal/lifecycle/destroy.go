@@ -59,7 +59,7 @@ type AbandonedError struct {
 }
 
 func (e *AbandonedError) Error() string {
-	return fmt.Sprintf("%v; no task works on %s any more, so that its lock stays until \"%s unlock %d\" there",
+	return fmt.Sprintf("%v; no task is running for %s, so its lock stays until you run \"%s unlock %d\" on its node",
 		e.Err, proxmox.NameGuest(e.Kind, e.VMID, "", e.Node), e.Kind.Tool(), e.VMID)
 }
 

@@ -32,7 +32,7 @@ func Reboot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *pr
 		return before, err
 	}
 	if err := awaitRestart(ctx, c, guest, o); err != nil {
-		return before, fmt.Errorf("it was shut down to restart it, could not be started again and is off; start it when this is mended: %w", err)
+		return before, fmt.Errorf("it was shut down for a reboot, could not be started again and is off; start it when the cause is fixed: %w", err)
 	}
 	return before, nil
 }

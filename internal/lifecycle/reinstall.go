@@ -226,7 +226,7 @@ type KeptLostError struct {
 }
 
 func (e *KeptLostError) Error() string {
-	return e.Slot + " is to be kept, but neither it nor the container that holds its volumes has it"
+	return e.Slot + " is in reinstall.keep, but neither the container nor its temporary holder has it"
 }
 
 // demandKept refuses to begin, or to go on, where a volume that is to be kept is

@@ -290,7 +290,7 @@ func (r *reinstallation) makeHolder(ctx context.Context) error {
 		return r.adoptHolder(ctx, err)
 	}
 	if err != nil {
-		return fmt.Errorf("make a container to hold what is kept: %w", err)
+		return fmt.Errorf("create a temporary container for the kept volumes: %w", err)
 	}
 	r.holder = created.Guest
 	return nil

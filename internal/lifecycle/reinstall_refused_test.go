@@ -73,7 +73,7 @@ func TestReinstallRefused(t *testing.T) {
 				holderByHand(t, c, guest, map[string]string{"mp1": "local-lvm:1,mp=/a"})
 				destroyed(t, c, guest)
 			},
-			says: "mp0 is to be kept, but neither",
+			says: "mp0 is in reinstall.keep, but neither",
 		},
 		"an unfinished container has the holder's name": {
 			setup: func(t *testing.T, c *proxmox.Client, guest proxmox.Guest) {

@@ -232,7 +232,7 @@ func (a *Allocator) reserve(vmid int) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.busy[vmid] {
-		return &TakenError{VMID: vmid, Detail: "another guest of this run is being made with it"}
+		return &TakenError{VMID: vmid, Detail: "this run is creating another guest with it"}
 	}
 	a.hold(vmid)
 	return nil

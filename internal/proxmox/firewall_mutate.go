@@ -16,7 +16,7 @@ import (
 
 // ErrForeign says that the firewall of a node, of the cluster or of a security
 // group is nobody's guest: it is changed only by who asks for that.
-var ErrForeign = errors.New("the firewall does not belong to a guest that was made here: it is changed only with foreign = true")
+var ErrForeign = errors.New("the firewall does not belong to a managed guest: it is changed only with foreign = true")
 
 // FirewallPermission permits one mutation of one firewall. [*Owned] does of its
 // guest's, [*SharedFirewall] of what belongs to no guest.

@@ -44,7 +44,7 @@ var (
 )
 
 // ErrNoRange says that no range of guest ids is configured.
-var ErrNoRange = errors.New("no range of guest ids is configured: guests are made, changed and destroyed in a range only")
+var ErrNoRange = errors.New("no range of guest ids is configured: the provider creates, changes and destroys guests only in vmid_range")
 
 // Guest is what is known of a guest that was made here.
 type Guest struct {

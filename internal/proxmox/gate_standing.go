@@ -83,24 +83,24 @@ func (e *OwnershipError) text() string {
 	line := codec.Marker{UID: e.UID, VMID: e.VMID}.String()
 	switch e.Standing {
 	case Damaged:
-		return guest + " is ours by " + birthmark(e.Kind) + ", but the marker is gone from its description; " +
+		return guest + " is managed by this provider according to " + birthmark(e.Kind) + ", but the marker is gone from its description; " +
 			"it is left alone until the description has this line again: " + line
 	case Stub:
-		return guest + " is being cloned or destroyed right now, so that nobody can tell whose it is; it is left alone"
+		return guest + " is being cloned or destroyed, so its ownership cannot be checked; it is left alone"
 	case Stranger:
 		if e.UID == "" {
-			return guest + " was not made here; it is left alone"
+			return guest + " is an unmanaged guest; it is left alone"
 		}
-		return guest + " is not the guest that was made here; it is left alone"
+		return guest + " is not the guest that this resource created; it is left alone"
 	case Gone:
 		if e.UID == "" {
 			return guest + " does not exist"
 		}
 		return guest + " does not exist any more"
 	case Unreadable:
-		return guest + " exists, but the token may not read it (VM.Audit), so that nobody can tell whose it is; it is left alone"
+		return guest + " exists, but the token may not read it (VM.Audit), so its ownership cannot be checked; it is left alone"
 	case Unreachable:
-		return guest + " cannot be reached, so that nobody can tell whose it is; it is left alone"
+		return guest + " cannot be reached, so its ownership cannot be checked; it is left alone"
 	case OutOfRange:
 		return guest + " is outside the range of guest ids that may be changed; it is left alone"
 	case Ours, Unfinished:

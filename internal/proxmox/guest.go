@@ -101,7 +101,7 @@ type OutOfRangeError struct {
 
 func (e *OutOfRangeError) Error() string {
 	if !e.Range.Configured() {
-		return fmt.Sprintf("no guest is made (%d) while no range of guest ids is configured", e.VMID)
+		return fmt.Sprintf("cannot create guest %d: no range of guest ids is configured", e.VMID)
 	}
 	return fmt.Sprintf("guest id %d lies outside the range %s", e.VMID, e.Range)
 }

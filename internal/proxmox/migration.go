@@ -62,7 +62,7 @@ func (m Migration) Refusal(target, storage string) string {
 		return "it has devices of its node: " + strings.Join(devices, ", ")
 	}
 	if disks := m.linked(); len(disks) > 0 {
-		return "it is a linked clone, which stands on its template's disks there: " + strings.Join(disks, ", ")
+		return "it is a linked clone that depends on its template's disks there: " + strings.Join(disks, ", ")
 	}
 	if slices.Contains(m.Allowed, target) {
 		return ""

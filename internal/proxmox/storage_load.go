@@ -152,7 +152,7 @@ func (s *StorageService) Load(ctx context.Context, to File, from Source, progres
 		only.Node = "" // One file is there for all.
 	}
 	if _, twice := s.loading.LoadOrStore(only, true); twice {
-		return codec.UPID{}, fmt.Errorf("another resource of this run loads %s, too", to.VolID())
+		return codec.UPID{}, fmt.Errorf("another resource of this run also downloads or uploads %s", to.VolID())
 	}
 	defer s.loading.Delete(only)
 	before, err := s.awaitOthers(ctx, to, progress)
@@ -199,7 +199,7 @@ func (s *StorageService) awaitOthers(ctx context.Context, to File, progress func
 		}
 		var failed *apierrors.TaskError
 		if err != nil && !errors.As(err, &failed) {
-			return nil, fmt.Errorf("wait for the task %s, which loads a file of the same name: %w", task.UPID, err)
+			return nil, fmt.Errorf("wait for the task %s, which writes a file of the same name: %w", task.UPID, err)
 		}
 	}
 	return tasks, nil

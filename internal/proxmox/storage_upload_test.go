@@ -156,9 +156,9 @@ func TestStore(t *testing.T) {
 		"at once":                               {uploads: 1},
 		"an answer lost before the file":        {troubles: troubles{loseBefore: 1}, uploads: 2},
 		"an answer lost after the file":         {troubles: troubles{loseAfter: 1}, uploads: 1},
-		"every answer lost":                     {troubles: troubles{loseBefore: 99}, uploads: storeAttempts, says: "the answer was lost"},
+		"every answer lost":                     {troubles: troubles{loseBefore: 99}, uploads: storeAttempts, says: "the response was lost"},
 		"by slow ssh, to a shared storage":      {troubles: troubles{slowSSH: true, shared: true}, uploads: 2},
-		"by slow ssh, to a storage of the node": {troubles: troubles{slowSSH: true}, uploads: storeAttempts, says: "the answer was lost"},
+		"by slow ssh, to a storage of the node": {troubles: troubles{slowSSH: true}, uploads: storeAttempts, says: "the response was lost"},
 		"a file that cannot be listed":          {troubles: troubles{noList: true}, uploads: 1, says: "the list failed"},
 		"a file that is listed with other size": {troubles: troubles{shrink: 1}, uploads: 1, says: "were uploaded"},
 	} {

@@ -92,7 +92,7 @@ func TestTrust(t *testing.T) {
 		"insecure":          {good, func(o *Options) { o.Insecure = true }, "", ""},
 		"system roots":      {good, func(*Options) {}, "unknown authority", "ca_file"},
 		"its fingerprint":   {good, func(*Options) {}, fingerprint(sum), "tls_fingerprint"},
-		"another pinned":    {good, func(o *Options) { o.Fingerprint = other }, fingerprint(sum), "somebody else answers"},
+		"another pinned":    {good, func(o *Options) { o.Fingerprint = other }, fingerprint(sum), "another server is responding"},
 		"wrong name":        wrongName(t),
 		"expired":           expired(t),
 		"pinned and expired": {

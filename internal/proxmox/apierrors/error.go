@@ -72,7 +72,7 @@ type LostAnswerError struct {
 }
 
 func (e *LostAnswerError) Error() string {
-	return fmt.Sprintf("%s %s: the answer was lost, PVE may or may not have begun: %v", e.Method, e.Path, e.Err)
+	return fmt.Sprintf("%s %s: the response was lost, and Proxmox VE may or may not have started the operation: %v", e.Method, e.Path, e.Err)
 }
 
 func (e *LostAnswerError) Unwrap() error { return e.Err }
@@ -192,9 +192,9 @@ type SignInError struct {
 
 func (e *SignInError) Error() string {
 	if e.SecondFactor {
-		return fmt.Sprintf("%s needs a second factor to sign in, which nobody is there to give: use an API token", e.User)
+		return fmt.Sprintf("%s needs a second factor to log in, which the provider cannot supply: use an API token", e.User)
 	}
-	return fmt.Sprintf("sign in as %s: %v", e.User, e.Err)
+	return fmt.Sprintf("log in as %s: %v", e.User, e.Err)
 }
 
 func (e *SignInError) Unwrap() error { return e.Err }

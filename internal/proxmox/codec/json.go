@@ -91,7 +91,7 @@ func (b *Bool) UnmarshalJSON(data []byte) error {
 	}
 	truth, ok := ParseBool(s)
 	if !ok {
-		return fmt.Errorf("expected a truth value, got %.40q", s)
+		return fmt.Errorf("expected a boolean, got %.40q", s)
 	}
 	*b = Bool(truth)
 	return nil

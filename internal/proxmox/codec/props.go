@@ -131,7 +131,7 @@ func (p *Props) truth(key string) (*bool, error) {
 	}
 	truth, ok := ParseBool(value)
 	if !ok {
-		return nil, fmt.Errorf("%s is %q, which is no truth value", key, value)
+		return nil, fmt.Errorf("%s is %q, which is not a boolean", key, value)
 	}
 	return &truth, nil
 }

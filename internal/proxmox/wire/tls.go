@@ -161,8 +161,8 @@ func asTLSError(endpoint string, err error) *apierrors.TLSError {
 			which = "none of those that were pinned"
 		}
 		return explain("the node's certificate is not the pinned one", pinned.Error()+", "+which,
-			"if the node's certificate was renewed, set tls_fingerprint anew; each node has a certificate of its own, so name those of all endpoints, "+
-				"with commas between them; if it was not renewed, somebody else answers in its place")
+			"if the node's certificate was renewed, update tls_fingerprint; each node has its own certificate, so list those of all endpoints, "+
+				"separated by commas; if it was not renewed, another server is responding in its place")
 	case errors.As(err, &unknown):
 		return explain("the node's certificate was signed by an unknown authority", "its certificate"+fingerprintOf(err)+" was signed by an unknown authority", trustRemedy)
 	case errors.As(err, &name):

@@ -34,8 +34,8 @@ const (
 )
 
 var (
-	errTooLarge = fmt.Errorf("the answer is larger than %d MiB", maxAnswer>>20)
-	errTooSlow  = errors.New("the answer did not come to its end in time")
+	errTooLarge = fmt.Errorf("the response is larger than %d MiB", maxAnswer>>20)
+	errTooSlow  = errors.New("timed out reading the response")
 )
 
 // transports are the innermost round tripper: it makes one attempt, and reads the
@@ -109,7 +109,7 @@ func (w *transports) RoundTrip(req *http.Request) (*http.Response, error) {
 	case err != nil && late && req.Context().Err() == nil:
 		return nil, errTooSlow
 	case err != nil:
-		return nil, fmt.Errorf("reading the answer: %w", err)
+		return nil, fmt.Errorf("reading the response: %w", err)
 	case len(body) > maxAnswer:
 		return nil, errTooLarge
 	}

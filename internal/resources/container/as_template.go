@@ -168,8 +168,8 @@ func prepareTemplateDeletion(ctx context.Context, d *guests.Deletion, guest prox
 	look, err := d.Client.Inspect(ctx, guest)
 	framework.AddError(d.Diags, "read "+kind.Describe(d.State), err)
 	if look.Standing == proxmox.Ours && !look.Config.Template() {
-		d.Diags.AddError("Cannot destroy "+kind.Describe(d.State)+": it is no template any more",
-			"Somebody has turned it into a container, which is left alone. Remove it from the state with `terraform state rm`.")
+		d.Diags.AddError("Cannot destroy "+kind.Describe(d.State)+": it is no longer a template",
+			"It was converted to a container outside Terraform, and is not changed. Remove it from the state with `terraform state rm`.")
 	}
 	d.Client.IDs.Retire(guest.VMID)
 	return !d.Diags.HasError()
@@ -198,7 +198,7 @@ func (d *containerDraft) checkLinked(ctx context.Context, c *guests.Checker) {
 		d.Diags.AddAttributeError(settings.At("linked_clone"), fmt.Sprintf("Cannot create a linked clone of container %d", d.source.VMID), reason+", or remove linked_clone for a full copy.")
 	}
 	if !d.source.Template() {
-		refuse("It is no template. Convert it to one")
+		refuse("It is not a template. Convert it to one")
 		return
 	}
 	storages, err := c.Client.View.Storages(ctx, d.source.Node)

@@ -94,7 +94,7 @@ func TestTemplateRefusals(t *testing.T) {
 	do(t, lab, "POST", "/nodes/pve1/lxc", "vmid", "100", "ostemplate", oldTemplate, "rootfs", "local-lvm:1")
 	lab.NextRun(t)
 	wantRefused(t, lab.Manage(t, "proxmox_container"), linked(nil), "linked_clone", "of type nfs")
-	wantRefused(t, lab.Manage(t, "proxmox_container"), linked(object{"clone_from": 100}), "linked_clone", "It is no template")
+	wantRefused(t, lab.Manage(t, "proxmox_container"), linked(object{"clone_from": 100}), "linked_clone", "It is not a template")
 }
 
 func TestTemplateConversionFaults(t *testing.T) {

@@ -20,11 +20,11 @@ func (d *containerDraft) checkSettings() {
 	d.checkCloned()
 	d.checkAsTemplate()
 	if template := d.Plan.Values["template"]; d.Rebuilds && !template.IsUnknown() && settings.TextOf(template) == "" {
-		d.Diags.AddAttributeError(settings.At("template"), "There is no template to reinstall the container from", "Nobody knows what it was made from, or it is a clone: give template.")
+		d.Diags.AddAttributeError(settings.At("template"), "There is no template to reinstall the container from", "The container's template is unknown, or it is a clone. Set template.")
 	}
 	if d.Creates() && !inherits(d.Config) && settings.IsNull(d.Config.Values["root_volume"]) && d.Defaults.Storage == "" {
 		d.Diags.AddAttributeError(settings.At("root_volume"), "No storage is configured for the root volume",
-			"Give root_volume.storage, or the provider's defaults.storage.")
+			"Set root_volume.storage, or the provider's defaults.storage.")
 	}
 	var fresh []string
 	for slot, mount := range d.Elements("mount_points") {
@@ -52,18 +52,18 @@ func (d *containerDraft) checkMount(at path.Path, slot string, mount map[string]
 	isNew := settings.IsNull(volume) && d.lacks(slot)
 	switch {
 	case isNew && d.Applied.Has(at) && !d.Creates() && !d.Unfinished() && !d.Rebuilds:
-		d.Diags.AddAttributeError(at, slot+" is gone from the container",
-			"It was there when it was applied, so that no empty volume is made in its place. Attach its volume again in Proxmox VE, "+
-				"or take it out of the configuration for one apply to make a new one.")
+		d.Diags.AddAttributeError(at, slot+" was removed from the container outside Terraform",
+			"The provider does not replace it with an empty volume. Attach its volume again in Proxmox VE, or remove it from the configuration for "+
+				"one apply to create a new one.")
 	case isNew && settings.IsNull(mount["size_gib"]):
-		d.Diags.AddAttributeError(at.AtName("size_gib"), slot+" would be a new volume and needs a size", "Give size_gib, or name an existing volume.")
+		d.Diags.AddAttributeError(at.AtName("size_gib"), slot+" would be a new volume and needs a size", "Set size_gib, or set volume to an existing volume.")
 	case isNew && settings.IsNull(mount["storage"]) && d.Defaults.Storage == "":
-		d.Diags.AddAttributeError(at.AtName("storage"), slot+" would be a new volume and needs a storage", "Give storage, or the provider's defaults.storage.")
+		d.Diags.AddAttributeError(at.AtName("storage"), slot+" would be a new volume and needs a storage", "Set storage, or the provider's defaults.storage.")
 	case settings.IsKnown(volume) && isHostPath(settings.TextOf(volume)) && settings.IsTrue(mount["backup"]):
-		d.Diags.AddAttributeError(at.AtName("backup"), slot+" is never in a backup", "It is a folder or a device of the node, which PVE's backups leave out whatever this says.")
+		d.Diags.AddAttributeError(at.AtName("backup"), slot+" cannot be backed up: it is a bind mount or a device", "Proxmox VE never backs up directories or devices of the node. Remove backup.")
 	}
 	if settings.IsTrue(mount["quota"]) && isUnprivileged(d.Plan) {
-		d.Diags.AddAttributeError(at.AtName("quota"), "An unprivileged container has no quotas", "PVE would not start it. Leave quota out.")
+		d.Diags.AddAttributeError(at.AtName("quota"), "An unprivileged container cannot use quotas", "Proxmox VE would not start it. Remove quota.")
 	}
 }
 
@@ -78,7 +78,7 @@ func (d *containerDraft) checkBackups() {
 	}
 	if len(open) > 0 {
 		d.Diags.AddAttributeWarning(settings.At("mount_points"), "No backup will include "+strings.Join(open, ", "),
-			"PVE leaves mount points out of backups unless told otherwise, in contrast to a VM's disks. Set backup = true, or backup = false to say that this is meant.")
+			"Unlike a VM's disks, mount points are excluded from backups by default. Set backup = true, or backup = false to silence this warning.")
 	}
 }
 
@@ -96,8 +96,8 @@ func (d *containerDraft) checkAddressed() {
 	if isClone(d.Config) && (d.source == nil || d.source.Get("ostype") == unmanagedOS || len(addressing(d.source)) > 0) {
 		return
 	}
-	d.Diags.AddAttributeWarning(settings.At("wait_for"), "Nothing gives the container an address to wait for",
-		"No interface has one configured, so that most systems take none, and the apply would wait until its create timeout. "+
+	d.Diags.AddAttributeWarning(settings.At("wait_for"), "Cannot wait for an address: none is configured for the container",
+		"No interface has a static address or DHCP, so most systems get no address and the apply would time out. "+
 			`Set network = { net0 = { ipv4 = { method = "dhcp" } } }, or leave wait_for out.`)
 }
 
@@ -106,8 +106,8 @@ func (d *containerDraft) checkOnce() {
 	if d.Creates() || d.Rebuilds || len(d.Replaces) > 0 || !d.Differs("ssh_keys") {
 		return
 	}
-	d.Diags.AddAttributeWarning(settings.At("ssh_keys"), "The keys inside the container stay as they are",
-		"PVE sets them when a container is made or reinstalled. Change them inside, or change reinstall.trigger.")
+	d.Diags.AddAttributeWarning(settings.At("ssh_keys"), "Changing ssh_keys does not update the keys inside the container",
+		"Proxmox VE sets them only when a container is created or reinstalled. Change them inside it, or change reinstall.trigger.")
 }
 
 // checkTemplate checks that the template is there to be unpacked.
@@ -120,8 +120,8 @@ func (d *containerDraft) checkTemplate(ctx context.Context, c *guests.Checker) {
 	volid := settings.TextOf(template)
 	storage, name, err := codec.SplitVolID(volid)
 	if err != nil || !strings.HasPrefix(name, "vztmpl/") {
-		d.Diags.AddAttributeError(here, fmt.Sprintf("%q is no container template", volid),
-			"Give a volume of the content vztmpl, such as local:vztmpl/debian-13-standard_13.1-2_amd64.tar.zst.")
+		d.Diags.AddAttributeError(here, fmt.Sprintf("%q is not a container template", volid),
+			"Use a volume with the content type vztmpl, such as local:vztmpl/debian-13-standard_13.1-2_amd64.tar.zst.")
 		return
 	}
 	storages, err := c.Client.View.Storages(ctx, c.Node)
@@ -140,6 +140,6 @@ func (d *containerDraft) checkTemplate(ctx context.Context, c *guests.Checker) {
 	case err != nil:
 		framework.AddAttributeError(d.Diags, here, "look for the template", err)
 	case !exists:
-		d.Diags.AddAttributeError(here, "There is no template "+volid, "Node "+c.Node+" does not have it. Bring it there with proxmox_image, or download it with pveam.")
+		d.Diags.AddAttributeError(here, "There is no template "+volid, "Node "+c.Node+" does not have it. Download it with proxmox_image or pveam.")
 	}
 }

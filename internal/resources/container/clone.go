@@ -64,7 +64,7 @@ func readSource(ctx context.Context, client *proxmox.Client, vmid int) (*proxmox
 	}
 	live, err := client.View.LiveGuests(ctx, guest.Node, proxmox.KindContainer)
 	if err == nil && live[vmid].Status == guests.PowerRunning {
-		err = fmt.Errorf("container %d %q runs, and PVE clones none that does: stop it, or convert it to a template", vmid, config.Name())
+		err = fmt.Errorf("container %d %q is running, and Proxmox VE cannot clone a running container: stop it, or convert it to a template", vmid, config.Name())
 	}
 	return config, err
 }

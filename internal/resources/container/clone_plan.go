@@ -46,14 +46,14 @@ func (d *containerDraft) checkCloned() {
 		return
 	}
 	if isClone(d.Config) && !settings.IsNull(d.Config.Values["template"]) {
-		d.Diags.AddAttributeError(settings.At("clone_from"), "template and clone_from exclude each other", "A container is unpacked from a template, or cloned from another one: give one of them.")
+		d.Diags.AddAttributeError(settings.At("clone_from"), "template and clone_from are mutually exclusive", "A container is either created from a template or cloned from another container. Set only one of them.")
 	}
 	if isClone(d.Config) && !settings.IsNull(d.Config.Values["reinstall"]) {
-		d.Diags.AddAttributeError(settings.At("reinstall"), "A clone is not reinstalled", "A reinstallation unpacks a template. Give template in place of clone_from, or leave reinstall out.")
+		d.Diags.AddAttributeError(settings.At("reinstall"), "Cannot use reinstall with clone_from", "A reinstall unpacks a template. Set template instead of clone_from, or remove reinstall.")
 	}
 	for _, name := range []string{"ssh_keys", "password_wo"} {
 		if d.Creates() && !settings.IsNull(d.Config.Values[name]) {
-			d.Diags.AddAttributeError(settings.At(name), "A clone has no "+name, "PVE sets it when it unpacks a template. A clone has what is inside of the container that it is cloned from, or of its backup.")
+			d.Diags.AddAttributeError(settings.At(name), "A cloned or restored container cannot set "+name, "Proxmox VE sets it only when it unpacks a template. A clone or a restored container keeps the credentials of its source.")
 		}
 	}
 }
@@ -66,8 +66,9 @@ func (d *containerDraft) findSource(ctx context.Context) {
 	}
 	vmid := d.Config.Integer("clone_from")
 	if bounds := d.Client.VMIDRange(); bounds.Contains(vmid) {
-		d.Diags.AddAttributeError(here, fmt.Sprintf("Container %d lies inside the vmid_range", vmid),
-			fmt.Sprintf("The range %s is for guests that are made and destroyed here, so that what others are cloned from is not safe in it. Move one or the other.", bounds))
+		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot clone container %d: it is inside vmid_range", vmid),
+			fmt.Sprintf("The range %s is for guests that the provider creates and destroys, so a clone source is not safe in it. "+
+				"Use a source outside the range, or change the range.", bounds))
 		return
 	}
 	if d.expectsTemplate(vmid) {
@@ -106,10 +107,10 @@ func (d *containerDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 	}
 	d.source, d.Has = backup, kind.Everything(guests.Wanted(backup))
 	if here := settings.At("unprivileged"); !settings.IsNull(d.Config.Values["unprivileged"]) && isUnprivileged(d.Config) != (backup.Get("unprivileged") == "1") {
-		d.Diags.AddAttributeError(here, "A container is as privileged as the one in its backup", "Leave unprivileged out, or restore another backup.")
+		d.Diags.AddAttributeError(here, "Cannot change unprivileged when restoring a backup", "A restored container is as privileged as the one in its backup. Remove unprivileged, or restore another backup.")
 	}
 	if refusal := binds(backup.Mounts()); refusal != "" && !c.Client.IsRoot() {
-		d.Diags.AddAttributeError(settings.At("restore_from"), "The container in the backup cannot be restored", "PVE restores none for a token that has mounted what is no volume: "+refusal+".")
+		d.Diags.AddAttributeError(settings.At("restore_from"), "The container in the backup cannot be restored", "An API token cannot restore a container with bind mounts or devices: "+refusal+".")
 	}
 	var lacking []string
 	for slot, mount := range d.Elements("mount_points") {
@@ -145,7 +146,7 @@ func (d *containerDraft) checkClone(ctx context.Context, c *guests.Checker) {
 	}
 	c.PlaceClone(d.source.Node)
 	if here := settings.At("unprivileged"); !settings.IsNull(d.Config.Values["unprivileged"]) && isUnprivileged(d.Config) != (d.source.Get("unprivileged") == "1") {
-		d.Diags.AddAttributeError(here, fmt.Sprintf("A clone is as privileged as container %d", d.source.VMID), "Leave unprivileged out, or clone another container.")
+		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot change unprivileged when cloning container %d", d.source.VMID), "A clone is as privileged as its source. Remove unprivileged, or clone another container.")
 	}
 	if c.Node == "" {
 		return

@@ -137,7 +137,7 @@ func TestNoAddressToWaitFor(t *testing.T) {
 		given := cloned(object{"node": "pve1", "wait_for": "addresses", "root_volume": object{"storage": "local-lvm"}})
 		maps.Copy(given, test.given)
 		plan, diagnostics := lab.Manage(t, "proxmox_container").Plan(t, given)
-		if plan == nil || strings.Contains(diagnostics.String(), "Nothing gives the container an address") != test.warns {
+		if plan == nil || strings.Contains(diagnostics.String(), "Cannot wait for an address") != test.warns {
 			t.Errorf("%s: %s", name, diagnostics)
 		}
 	}
@@ -157,14 +157,14 @@ func TestNoClone(t *testing.T) {
 	}{
 		"nobody":          {object{"clone_from": 9109}, "clone_from", "there is no guest 9109"},
 		"a VM":            {object{"clone_from": 9000}, "clone_from", "guest 9000 is a VM"},
-		"one that runs":   {object{"clone_from": 9101}, "clone_from", "PVE clones none that does"},
-		"one of ours":     {object{"clone_from": 20050}, "clone_from", "lies inside the vmid_range"},
-		"a template, too": {object{"template": oldTemplate}, "clone_from", "template and clone_from exclude each other"},
-		"keys":            {object{"ssh_keys": []any{sshKey(1)}}, "ssh_keys", "A clone has no ssh_keys"},
+		"one that runs":   {object{"clone_from": 9101}, "clone_from", "cannot clone a running container"},
+		"one of ours":     {object{"clone_from": 20050}, "clone_from", "is inside vmid_range"},
+		"a template, too": {object{"template": oldTemplate}, "clone_from", "template and clone_from are mutually exclusive"},
+		"keys":            {object{"ssh_keys": []any{sshKey(1)}}, "ssh_keys", "cannot set ssh_keys"},
 		"a reinstallation": {
-			object{"reinstall": object{"keep": []any{"mp0"}}}, "reinstall", "A clone is not reinstalled",
+			object{"reinstall": object{"keep": []any{"mp0"}}}, "reinstall", "Cannot use reinstall with clone_from",
 		},
-		"more privileges": {object{"unprivileged": false}, "unprivileged", "A clone is as privileged as container 9100"},
+		"more privileges": {object{"unprivileged": false}, "unprivileged", "Cannot change unprivileged when cloning container 9100"},
 		"a smaller one":   {object{"root_volume": object{"size_gib": 0.5}}, "root_volume.size_gib", "rootfs is larger than configured"},
 	} {
 		t.Run(name, func(t *testing.T) {

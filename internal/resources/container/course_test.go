@@ -183,7 +183,7 @@ func TestReinstallationBreaks(t *testing.T) {
 				t.Fatalf("it is %v: %s", guest.State, diagnostics)
 			}
 			if name == "making it anew" {
-				diagnostics.Says(t, `container 20000 "db" is being reinstalled`, "container 20001", "The next apply goes on")
+				diagnostics.Says(t, `container 20000 "db" is being reinstalled`, "container 20001", "The next apply resumes it")
 			}
 			apply(t, guest, changed)
 			wantRebuilt(t, lab, before)
@@ -214,7 +214,7 @@ func TestAbandonedReinstallation(t *testing.T) {
 		t.Fatal(diagnostics)
 	}
 	lab.Spoil(t, pvelab.Fault{Method: http.MethodDelete, Path: "/nodes/pve1/lxc/20001", Status: http.StatusInternalServerError, Text: "not now"})
-	guest.Apply(t, nil).Says(t, "destroy what holds volumes of", "not now")
+	guest.Apply(t, nil).Says(t, "destroy the temporary container that holds volumes of", "not now")
 	if guest.State == nil {
 		t.Fatal("it is forgotten")
 	}
@@ -325,7 +325,7 @@ func TestFirstTrigger(t *testing.T) {
 	guest := lab.Manage(t, "proxmox_container")
 	apply(t, guest, placed(object{"node": "pve1", "power": "stopped"}))
 	before := lab.Contents(20000)
-	guest.Apply(t, placed(object{"node": "pve1", "power": "stopped", "reinstall": object{"trigger": "1"}})).Warnings().Says(t, "is not rebuilt yet")
+	guest.Apply(t, placed(object{"node": "pve1", "power": "stopped", "reinstall": object{"trigger": "1"}})).Warnings().Says(t, "is not reinstalled by this apply")
 	if after := lab.Contents(20000); !maps.Equal(after, before) {
 		t.Errorf("it was rebuilt: %v, before %v", after, before)
 	}

@@ -25,7 +25,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	}
 	if d.Destroy(ctx) && !d.State.Provisioned() {
 		err := destroyHolders(ctx, d.Client, guest)
-		framework.AddError(d.Diags, "destroy what holds volumes of "+kind.Describe(d.State), err)
+		framework.AddError(d.Diags, "destroy the temporary container that holds volumes of "+kind.Describe(d.State), err)
 	}
 }
 

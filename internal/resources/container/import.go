@@ -25,7 +25,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 	case !templates.Ready() || !templates.Data.OfTemplates || !templates.Data.VMIDRange.Contains(vmid):
 		r.Import(ctx, req, resp)
 	case adopts:
-		resp.Diagnostics.AddError("A template is not adopted", "An unmanaged template can be cloned as it is: set clone_from to its vmid.")
+		resp.Diagnostics.AddError("Cannot adopt a container template", "An unmanaged template can be cloned as it is: set clone_from to its vmid.")
 	default:
 		if templates.Import(ctx, req, resp); !resp.Diagnostics.HasError() {
 			state := settings.Load(ctx, resp.State, &resp.Diagnostics)

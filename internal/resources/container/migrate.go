@@ -45,7 +45,7 @@ func (d *containerDraft) askMove(ctx context.Context, c *guests.Checker) (how, r
 	}
 	how = "It is stopped."
 	if d.State.Text("status") == guests.PowerRunning {
-		how = "PVE moves no container while it runs: it is shut down, moved, and started there."
+		how = "Proxmox VE cannot migrate a running container: it is shut down, migrated, and started there."
 	}
 	if len(copied) > 0 {
 		how += fmt.Sprintf(" Its volumes on storages that are not shared are copied: %s.", strings.Join(copied, ", "))

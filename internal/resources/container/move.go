@@ -68,7 +68,7 @@ func (d *containerDraft) planStop() {
 	}
 	d.Plan.SetUnknown("provisioned")
 	d.Diags.AddAttributeWarning(settings.At("reboot"), fmt.Sprintf("Container %d is stopped while its volumes move", d.State.Integer("vmid")),
-		"PVE moves no volume of a container that runs. It is shut down for that, and started again.")
+		"Proxmox VE cannot move a volume of a running container. It is shut down for the move, and started again.")
 }
 
 // checkMoves refuses to move volumes of other guests, those that are named by their id, and
@@ -84,15 +84,16 @@ func (d *containerDraft) checkMoves() {
 		switch {
 		case isElsewhere(real, storage) && d.keepsVolume(slot) && d.RejectForeign(here.AtName("storage"), slot, "move"), d.Rebuilds:
 		case settings.IsKnown(given) && real.Volume != "" && settings.TextOf(given) != rawLine.Decode(real.Volume):
-			d.Diags.AddAttributeError(here.AtName("volume"), slot+" has another volume",
-				fmt.Sprintf("It is %s. Configure that one or leave volume out. To mount the other one, give it a slot of its own.", real.Volume))
+			d.Diags.AddAttributeError(here.AtName("volume"), slot+" already has another volume",
+				fmt.Sprintf("It is %s. Configure that one or remove volume. To mount the other one, use a new slot.", real.Volume))
 		case !isElsewhere(real, storage):
 		case settings.IsKnown(given):
-			d.Diags.AddAttributeError(here.AtName("storage"), slot+" is named by its id and stays where it is",
-				fmt.Sprintf("It is on %s. Leave volume out to have it moved.", real.Storage()))
+			d.Diags.AddAttributeError(here.AtName("storage"), slot+" cannot move to another storage while volume is set",
+				fmt.Sprintf("It is on %s. Remove volume to move it.", real.Storage()))
 		case d.State.Text("status") == guests.PowerRunning && d.Plan.Text("power") != guests.PowerStopped && !stopsToMove(d.Config, d.Plan, d.State):
 			d.Diags.AddAttributeError(here.AtName("storage"), slot+" cannot move while the container runs",
-				fmt.Sprintf("It is on %s, and PVE moves no volume of a container that runs. Set reboot = \"auto\" to have the container stopped for that and started again, or power = %q.",
+				fmt.Sprintf("It is on %s, and Proxmox VE cannot move a volume of a running container. "+
+					"Set reboot = \"auto\" to stop the container for the move and start it again, or power = %q.",
 					real.Storage(), guests.PowerStopped))
 		}
 	}

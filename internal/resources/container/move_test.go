@@ -106,7 +106,7 @@ func TestVolumeByItsID(t *testing.T) {
 	apply(t, guest, with(nil))
 	wantRefused(t, guest, with(object{"volume": "local-lvm:vm-20000-disk-7", "size_gib": nil}), "mount_points.mp0.volume", "mp0 has another volume")
 	wantRefused(t, guest, with(object{"volume": "local-lvm:vm-20000-disk-1", "storage": "shared-nfs", "size_gib": nil}),
-		"mount_points.mp0.storage", "mp0 is named by its id and stays where it is")
+		"mount_points.mp0.storage", "mp0 cannot move to another storage while volume is set")
 }
 
 // TestMountPointInAnotherSlot: the data of a mount point stay in its old volume, which

@@ -50,7 +50,7 @@ func TestMove(t *testing.T) {
 		apply(t, guest, placed(protocol.Object{"node": "pve1"}))
 		uid, content := guest.State["uid"], lab.Contents(20000)["rootfs"]
 		plan, diagnostics := guest.Plan(t, placed(protocol.Object{"node": "pve2"}))
-		if plan == nil || !strings.Contains(diagnostics.String(), "is migrated from pve1 to pve2") || !strings.Contains(diagnostics.String(), "it is shut down, moved, and started there") {
+		if plan == nil || !strings.Contains(diagnostics.String(), "is migrated from pve1 to pve2") || !strings.Contains(diagnostics.String(), "it is shut down, migrated, and started there") {
 			t.Fatalf("the plan does not tell of the move: %s", diagnostics)
 		}
 		if diagnostics := plan.Apply(t); len(diagnostics.Errors()) != 0 {
@@ -141,7 +141,7 @@ func TestReinstallRefusesSnapshots(t *testing.T) {
 	}
 	config["reinstall"] = protocol.Object{"trigger": "2"}
 	_, diagnostics := guest.Plan(t, placed(config))
-	if !strings.Contains(diagnostics.String(), "A container with snapshots is not reinstalled") || !strings.Contains(diagnostics.String(), "monday") {
+	if !strings.Contains(diagnostics.String(), "Cannot reinstall the container: it has snapshots") || !strings.Contains(diagnostics.String(), "monday") {
 		t.Errorf("the plan does not refuse it: %s", diagnostics)
 	}
 	if lab.Contents(20000)["rootfs"] != before {

@@ -155,7 +155,7 @@ func (d *containerDraft) planTemplate() {
 	config, state := d.Config.Values["template"], d.State.Values["template"]
 	switch {
 	case d.Creates() && settings.IsNull(config) && !inherits(d.Config):
-		d.Diags.AddAttributeError(settings.At("template"), "No template is configured", "A container is unpacked from a template, cloned from another one or restored from a backup: give template, clone_from or restore_from.")
+		d.Diags.AddAttributeError(settings.At("template"), "No template is configured", "Set template, clone_from or restore_from: a container is created from a template, cloned or restored from a backup.")
 		return
 	case d.Creates():
 		d.Plan.Values["template"] = config
@@ -216,8 +216,8 @@ func (d *containerDraft) mayTrigger() bool {
 func (d *containerDraft) noteTrigger() {
 	want := settings.Fields(d.Plan.Values["reinstall"])["trigger"]
 	if settings.IsKnown(want) && settings.IsNull(d.State.Values["reinstall"]) {
-		d.Diags.AddAttributeWarning(settings.At("reinstall").AtName("trigger"), fmt.Sprintf("Container %d is not rebuilt yet", d.State.Integer("vmid")),
-			"It had no reinstall so far. This apply takes note of it; from then on another trigger rebuilds the container.")
+		d.Diags.AddAttributeWarning(settings.At("reinstall").AtName("trigger"), fmt.Sprintf("Container %d is not reinstalled by this apply", d.State.Integer("vmid")),
+			"reinstall is new in its configuration, so this apply only records it. A later change of trigger reinstalls the container.")
 	}
 }
 
@@ -281,5 +281,5 @@ func (d *containerDraft) uses(ctx context.Context, c *guests.Checker) []framewor
 	if !d.Creates() && !d.Rebuilds || d.Plan.Values["unprivileged"].IsUnknown() || isUnprivileged(d.Plan) {
 		return uses
 	}
-	return append(uses, framework.Use{Capability: "container.privileged", Action: "make a privileged container"})
+	return append(uses, framework.Use{Capability: "container.privileged", Action: "create a privileged container"})
 }

@@ -52,19 +52,19 @@ func TestRefusedAtPlan(t *testing.T) {
 		config   object
 		at, says string
 	}{
-		"a boot order":            {object{"boot_order": "net0"}, "boot_order", "Containers never have boot_order"},
+		"a boot order":            {object{"boot_order": "net0"}, "boot_order", "Containers do not support boot_order"},
 		"firmware":                {object{"bios": "ovmf"}, "bios", "it shares the node's kernel"},
-		"cloud-init":              {object{"cloud_init": "x"}, "cloud_init", "Containers never have cloud_init"},
-		"a pause":                 {object{"power": "paused"}, "power", "Not yet supported: a paused container"},
+		"cloud-init":              {object{"cloud_init": "x"}, "cloud_init", "Containers do not support cloud_init"},
+		"a pause":                 {object{"power": "paused"}, "power", "Containers cannot be paused"},
 		"no power":                {object{"power": "on"}, "power", "running"},
 		"a bind mount":            {object{"mount_points": object{"mp0": object{"volume": "/srv", "path": "/srv"}}}, "mount_points.mp0.volume", "Only root@pam can set mount_points"},
-		"a bind mount's backup":   {object{"mount_points": object{"mp0": object{"volume": "/srv", "path": "/srv", "backup": true}}}, "mount_points.mp0.backup", "mp0 is never in a backup"},
+		"a bind mount's backup":   {object{"mount_points": object{"mp0": object{"volume": "/srv", "path": "/srv", "backup": true}}}, "mount_points.mp0.backup", "mp0 cannot be backed up"},
 		"a device":                {object{"passthrough": object{"dev0": object{"path": "/dev/null"}}}, "passthrough.dev0.path", "Only root@pam can set passthrough"},
 		"a feature":               {object{"features": object{"keyctl": true}}, "features.keyctl", "Only root@pam can set features.keyctl"},
 		"a hook script":           {object{"hook_script": "local:snippets/x.pl"}, "hook_script", "Only root@pam can set hook_script"},
 		"no template":             {object{"template": nil}, "template", "No template is configured"},
 		"an unknown template":     {object{"template": "local:vztmpl/none.tar.zst"}, "template", "There is no template local:vztmpl/none.tar.zst"},
-		"an ISO as a template":    {object{"template": "local:iso/debian-13.1.0-amd64-netinst.iso"}, "template", "is no container template"},
+		"an ISO as a template":    {object{"template": "local:iso/debian-13.1.0-amd64-netinst.iso"}, "template", "is not a container template"},
 		"a template of nowhere":   {object{"template": "nowhere:vztmpl/none.tar.zst"}, "template", `There is no storage "nowhere"`},
 		"a storage for ISOs":      {mounted(object{"storage": "seeds"}), "mount_points.mp0", "rootdir"},
 		"a key behind a path":     {mounted(object{"path": "/data,backup=1,ro=1"}), "mount_points.mp0.path", "cannot store this text"},
@@ -78,7 +78,7 @@ func TestRefusedAtPlan(t *testing.T) {
 		"a key behind a bridge":   {object{"network": object{"net0": object{"bridge": "vmbr0,tag=1"}}}, "network.net0.bridge", "cannot store this text"},
 		"no such bridge":          {object{"network": object{"net0": object{"bridge": "vmbr99"}}}, "network.net0.bridge", `There is no bridge "vmbr99"`},
 		"a gateway by itself":     {object{"network": object{"net0": object{"bridge": "vmbr0", "ipv4": object{"gateway": "10.0.0.1"}}}}, "network.net0.ipv4.gateway", "A gateway needs an address"},
-		"quota in unprivileged":   {mounted(object{"quota": true}), "mount_points.mp0.quota", "has no quotas"},
+		"quota in unprivileged":   {mounted(object{"quota": true}), "mount_points.mp0.quota", "cannot use quotas"},
 		"a volume without size":   {mounted(object{"size_gib": nil}), "mount_points.mp0.size_gib", "needs a size"},
 		"a volume of no storage":  {mounted(object{"storage": nil}), "mount_points.mp0.storage", "needs a storage"},
 		"no storage for the root": {object{"root_volume": nil}, "root_volume", "No storage is configured for the root volume"},
@@ -148,14 +148,14 @@ func TestReinstallRefusedAtPlan(t *testing.T) {
 		at, says string
 	}{
 		"an unlisted volume":  {false, byhand.Params{"mp7": "local-lvm:1,mp=/by-hand"}, nil, "reinstall", "mp7=local-lvm:vm-20000-disk-3"},
-		"protection":          {false, byhand.Params{"protection": 1}, nil, "protection", "A protected container is not reinstalled"},
+		"protection":          {false, byhand.Params{"protection": 1}, nil, "protection", "Cannot reinstall the container: it is protected"},
 		"a bind mount":        {true, byhand.Params{"mp8": "/srv,mp=/srv"}, nil, "reinstall", "mp8 (bind mount or device)"},
 		"features":            {true, byhand.Params{"features": "nesting=1,keyctl=1"}, nil, "reinstall", "would lack them: features"},
-		"the root volume":     {false, nil, object{"reinstall": object{"keep": []any{"rootfs"}}}, "reinstall.keep", "The root volume is not kept"},
-		"no mount point":      {false, nil, object{"reinstall": object{"keep": []any{"net0"}}}, "reinstall.keep", "net0 is no mount point"},
+		"the root volume":     {false, nil, object{"reinstall": object{"keep": []any{"rootfs"}}}, "reinstall.keep", "Cannot keep the root volume"},
+		"no mount point":      {false, nil, object{"reinstall": object{"keep": []any{"net0"}}}, "reinstall.keep", "net0 in reinstall.keep is not a mount point"},
 		"one not configured":  {false, nil, object{"reinstall": object{"keep": []any{"mp5"}}}, "reinstall.keep", "mp5 is not in mount_points"},
 		"one not there":       {false, nil, object{"reinstall": object{"keep": []any{"mp4"}}, "mount_points": object{"mp4": data(nil)}}, "reinstall.keep", "mp4 does not exist"},
-		"one known by its id": {false, nil, mounted(object{"volume": "local-lvm:vm-20000-disk-1", "storage": nil, "size_gib": nil}), "reinstall.keep", "mp0 is configured by its volume's id"},
+		"one known by its id": {false, nil, mounted(object{"volume": "local-lvm:vm-20000-disk-1", "storage": nil, "size_gib": nil}), "reinstall.keep", "mp0 cannot be in reinstall.keep while its volume is set"},
 		"a kept one smaller":  {false, nil, mounted(object{"size_gib": 0.5}), "mount_points.mp0.size_gib", "mp0 is larger than configured"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -204,7 +204,7 @@ func TestSettledInPlace(t *testing.T) {
 	if plan == nil {
 		t.Fatal(diagnostics)
 	}
-	diagnostics.Warnings().Says(t, "The keys inside the container stay as they are")
+	diagnostics.Warnings().Says(t, "does not update the keys inside the container")
 	plan, diagnostics = guest.Plan(t, keeping(object{"reinstall": nil, "template": newTemplate}))
 	if plan == nil || len(plan.Replace) != 1 || !strings.Contains(plan.Replace[0], "template") {
 		t.Errorf("it is not replaced: %v, %s", plan, diagnostics)
@@ -220,7 +220,7 @@ func TestSettledInPlace(t *testing.T) {
 	if diagnostics := guest.Refresh(t); len(diagnostics.Errors()) != 0 {
 		t.Fatal(diagnostics)
 	}
-	wantRefused(t, guest, config, "mount_points.mp0", "mp0 is gone from the container")
+	wantRefused(t, guest, config, "mount_points.mp0", "mp0 was removed from the container outside Terraform")
 }
 
 // TestMoveRefused: a container does not go where its volumes cannot.

@@ -63,8 +63,8 @@ func readGone(ctx context.Context, f *guests.Refresh, resp *resource.ReadRespons
 		f.Diags.AddWarning(kind.Describe(f.State)+" is gone", f.Lost())
 		resp.State.RemoveResource(ctx)
 	default:
-		f.Diags.AddWarning(kind.Describe(f.State)+" is being reinstalled", f.Lost()+"\n\nAn earlier run did not finish its reinstallation. "+
-			holders[0].Guest.String()+" holds its volumes. The next apply goes on.")
+		f.Diags.AddWarning(kind.Describe(f.State)+" is being reinstalled", f.Lost()+"\n\nAn earlier run did not finish the reinstall. "+
+			holders[0].Guest.String()+" holds its volumes. The next apply resumes it.")
 		f.State.Values["provisioned"] = types.BoolValue(false)
 		f.State.Save(ctx, &resp.State.Raw, f.Diags)
 	}

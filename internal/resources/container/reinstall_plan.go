@@ -127,15 +127,14 @@ func (d *containerDraft) checkReinstall(ctx context.Context, c *guests.Checker) 
 		return
 	}
 	if config.Get("protection") == "1" {
-		d.Diags.AddAttributeError(settings.At("protection"), "A protected container is not reinstalled", "Set protection to false first, in an apply of its own.")
+		d.Diags.AddAttributeError(settings.At("protection"), "Cannot reinstall the container: it is protected", "Set protection = false and apply that first.")
 	}
 	if lost := unwritable(c, config); len(lost) > 0 {
-		d.Diags.AddAttributeError(here, "What the container has could not be written again",
-			"PVE takes these from root@pam alone, signed in with its password, so that a container made anew would lack them: "+strings.Join(lost, ", ")+". "+
-				"Take them out in Proxmox VE first, or sign in so.")
+		d.Diags.AddAttributeError(here, "Cannot reinstall the container: some of its settings require root@pam",
+			"Only root@pam, logged in with a password, can set these, so the reinstalled container would lack them: "+strings.Join(lost, ", ")+". Remove them in Proxmox VE first, or log in as root@pam.")
 	}
 	if err := kind.CheckUnknown(d.Plan, guests.Everything(config), d.listed()); err != nil {
-		d.Diags.AddAttributeError(here, "The container has volumes that nobody listed", "A reinstallation would destroy them: "+err.Error()+
+		d.Diags.AddAttributeError(here, "Cannot reinstall the container: it has unmanaged volumes", "A reinstall would destroy them: "+err.Error()+
 			". Or add them to mount_points and to reinstall.keep.")
 	}
 	d.checkSnapshots(ctx, c, config)
@@ -154,7 +153,7 @@ func (d *containerDraft) checkSnapshots(ctx context.Context, c *guests.Checker, 
 	framework.AddAttributeError(d.Diags, here, "list the container's snapshots", err)
 	names := slices.DeleteFunc(proxmox.SnapshotNames(snapshots), func(name string) bool { return name == backupSnapshot && config.Lock() != "" })
 	if len(names) > 0 {
-		d.Diags.AddAttributeError(here, "A container with snapshots is not reinstalled",
+		d.Diags.AddAttributeError(here, "Cannot reinstall the container: it has snapshots",
 			"Its volumes cannot be moved, and the snapshots would be lost: "+strings.Join(names, ", ")+". Delete them first.")
 	}
 }
@@ -231,7 +230,7 @@ func (d *containerDraft) checkByID() {
 	for slot, mount := range d.Elements("mount_points") {
 		volid := settings.TextOf(mount["volume"])
 		if codec.VolumeOwner(volid) == d.State.Integer("vmid") && !slices.Contains(keptSlots(d.Plan), slot) {
-			d.Diags.AddAttributeError(volumeAt(slot).AtName("volume"), "Cannot reinstall the container: "+slot+" names a volume that goes with it",
+			d.Diags.AddAttributeError(volumeAt(slot).AtName("volume"), "Cannot reinstall the container: "+slot+" names a volume that the reinstall destroys",
 				fmt.Sprintf("%s is destroyed with the container, and could not be mounted again. Remove volume, and add %s to reinstall.keep if its data are to stay.", volid, slot))
 		}
 	}
@@ -245,17 +244,16 @@ func (d *containerDraft) checkKept() {
 		mount, listed := configured[slot]
 		switch {
 		case slot == rootSlot:
-			d.Diags.AddAttributeError(here, "The root volume is not kept", "A reinstallation is about a new root volume. Keep data on mount points.")
+			d.Diags.AddAttributeError(here, "Cannot keep the root volume in a reinstall", "A reinstall always replaces the root volume. Keep data on mount points.")
 		case !mountGroup.Has(slot):
-			d.Diags.AddAttributeError(here, slot+" is no mount point", "Give slots such as mp0.")
+			d.Diags.AddAttributeError(here, slot+" in reinstall.keep is not a mount point", "Use slots such as mp0.")
 		case !listed:
-			d.Diags.AddAttributeError(here, slot+" is not in mount_points", "What is kept has to be configured.")
+			d.Diags.AddAttributeError(here, slot+" is not in mount_points", "Every slot in reinstall.keep must be configured in mount_points.")
 		case d.Device(slot) == "":
 			d.Diags.AddAttributeError(here, slot+" does not exist", "The container has no volume there to keep.")
 		case codec.IsForeign(codec.VolumeIn(d.Device(slot)), d.State.Integer("vmid")):
 		case !settings.IsNull(settings.Fields(mount)["volume"]):
-			d.Diags.AddAttributeError(here, slot+" is configured by its volume's id", "The volume gets another name when it comes back: leave volume out, "+
-				"or do not keep it. Folders and devices of the node need no keeping.")
+			d.Diags.AddAttributeError(here, slot+" cannot be in reinstall.keep while its volume is set", "A kept volume is renamed during the reinstall. Remove volume, or remove the slot from reinstall.keep. Bind mounts and devices keep their data anyway.")
 		}
 	}
 }

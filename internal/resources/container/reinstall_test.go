@@ -242,7 +242,7 @@ func TestReinstallRefusesOwnVolumeByID(t *testing.T) {
 	lab := place(t, "9.2")
 	guest, changed := reinstalled(t, lab)
 	changed["mount_points"] = object{"mp0": data(nil), "mp1": object{"volume": "local-lvm:vm-20000-disk-2", "path": "/cache"}}
-	wantRefused(t, guest, changed, "mount_points.mp1.volume", "names a volume that goes with it")
+	wantRefused(t, guest, changed, "mount_points.mp1.volume", "names a volume that the reinstall destroys")
 }
 
 func TestReinstallIgnoresTheSnapshotOfARunningBackup(t *testing.T) {

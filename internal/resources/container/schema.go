@@ -21,19 +21,20 @@ import (
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	attributes := table.Attributes()
 	maps.Copy(attributes, guests.Attributes(guests.Words{
-		Kind: "container", Made: "unpacked, cloned or restored, configured and started, after a reinstallation too", MadeOn: "the provider's default, else the first of `allowed_nodes`, or the node of `clone_from`",
-		Moves: "for which PVE restarts one that runs, and volumes on unshared storages with it",
+		Kind: "container", Made: "created, cloned or restored, then configured and started, also after a reinstall", MadeOn: "the provider's default, else the first of `allowed_nodes`, or the node of `clone_from`",
+		Moves: "together with its volumes on local storages; a running container is restarted for that",
 	}))
 	maps.Copy(attributes, placeAttributes())
 	maps.Copy(attributes, reportedAttributes())
 	maps.Copy(attributes, neverAttributes())
 	attributes["timeouts"] = timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true})
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "A container (LXC), unpacked from a template, cloned from another one or restored from a backup, unprivileged unless told otherwise, configured and started. " +
-			"What was configured and no longer is returns to PVE's default. A line in the notes marks the guest: one without it is never changed or deleted. " +
-			"With `reinstall` a changed template rebuilds the container under its id and keeps the mount points that are named, with their data.\n\n" +
-			"Backups are the opposite of a VM's: of a VM's disks each is included unless `backup = false`, of a container's mount points none unless " +
-			"`backup = true`; the root volume always is, folders and devices of the node never are. `in_backup` tells for each.",
+		MarkdownDescription: "Manages an LXC container.\n\nIt is created from a template, cloned or restored from a backup, and is unprivileged by default. " +
+			"A setting that you remove from the configuration is reset to the Proxmox VE default. " +
+			"A marker line in the notes identifies the container; one without it is never changed or deleted. " +
+			"With `reinstall`, a changed template rebuilds the container under the same VMID and keeps the data of the listed mount " +
+			"points.\n\nUnlike a VM's disks, mount points are backed up only with `backup = true`. " +
+			"The root volume is always backed up, bind mounts and devices never. `in_backup` reports this for each volume.",
 		Version:    guests.SchemaVersion,
 		Attributes: attributes,
 	}
@@ -44,20 +45,21 @@ func placeAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"template": schema.StringAttribute{
 			Optional: true, Computed: true,
-			MarkdownDescription: "The template to unpack, a volume of the content `vztmpl` such as `local:vztmpl/debian-13-standard_13.1-2_amd64.tar.zst`. " +
-				"A change makes another guest, or rebuilds this one where `reinstall` is configured. Empty after an import, since PVE does not say what a guest was made from.",
+			MarkdownDescription: "The OS template, a volume with the content type `vztmpl` such as `local:vztmpl/debian-13-standard_13.1-2_amd64.tar.zst`. " +
+				"Empty after an import, because Proxmox VE does not record it. With `reinstall`, a change rebuilds the container under the same VMID. Otherwise: " + guests.Recreates("container"),
 		},
 		"clone_from": schema.Int64Attribute{
 			Optional: true, Computed: true, Validators: []validator.Int64{int64validator.AtLeast(1)},
-			MarkdownDescription: "In place of `template`, the vmid of a container to clone: a template (see `as_template`), or a stopped container, outside the provider's `vmid_range`. " +
-				"What is not configured is inherited from it: settings, interfaces, mount points with their data, users and keys inside. " +
-				"The volumes are copied to `root_volume.storage`, the provider's default, or where those of the source are; those of `mount_points` move on to theirs. " +
-				"To another node than the source's the clone is migrated before its first start. A change makes another guest; not needed once the guest exists, and null after an import.",
+			MarkdownDescription: "The VMID of a container to clone, instead of `template`: a template (see `as_template`) or a stopped container, outside the provider's " +
+				"`vmid_range`. The clone inherits what is not configured: settings, interfaces, mount points with their data, and the users and keys inside. " +
+				"Volumes are copied to `root_volume.storage`, else the provider's default, else the source's storages; mount points then move to their " +
+				"own `storage`. A clone for another node is migrated before its first start. Can be removed once the container exists, and is null after an import. " + guests.Recreates("container"),
 		},
 		"linked_clone": schema.BoolAttribute{
 			Optional: true,
-			MarkdownDescription: "Whether the clone shares the volumes of `clone_from` instead of copying them. That must be a template on LVM-thin, ZFS or Ceph; " +
-				"the clone stays on its storage, and on its node unless the storage is shared. Defaults to `false`. Changing this **destroys and recreates** the container.",
+			MarkdownDescription: "Whether the clone shares the volumes of `clone_from` instead of copying them. " +
+				"The source must be a template on LVM-thin, ZFS or Ceph; the clone stays on its storage, and on its node unless the storage is shared. " +
+				"Defaults to `false`. " + guests.Recreates("container"),
 		},
 		asTemplate: schema.BoolAttribute{
 			Optional: true,
@@ -67,13 +69,13 @@ func placeAttributes() map[string]schema.Attribute {
 		"restore_from": guests.RestoreFrom(kind.Kind, "`template` and `clone_from`"),
 		"unprivileged": schema.BoolAttribute{
 			Optional: true, Computed: true,
-			MarkdownDescription: "Whether ids inside the container are mapped to others on the node, so that its root is nobody there: `true` unless set. " +
-				"`false` needs the privilege `Sys.Modify` on `/`. A change makes another guest.",
+			MarkdownDescription: "Whether user ids in the container are mapped to unprivileged ids on the node, so that root inside is not root on the node. " +
+				"Defaults to `true`. `false` requires `Sys.Modify` on `/`. " + guests.Recreates("container"),
 		},
 		"power": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: []validator.String{powerWord{}},
-			MarkdownDescription: "`running` or `stopped`: acts when the value changes. Left out, the container is started once when it is made, and then left alone. " +
-				"What it really is shows in `status`.",
+			MarkdownDescription: "The desired power state, `running` or `stopped`. It is applied when the value changes. " +
+				"If omitted, the container is started once at creation and its power is not managed afterwards. `status` reports the actual state.",
 		},
 	}
 }
@@ -81,12 +83,13 @@ func placeAttributes() map[string]schema.Attribute {
 // reportedAttributes are found out.
 func reportedAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
-		"addresses_stale": computed.Bool("Whether `addresses` are the last known ones, since the container does not run or was not asked yet. " +
-			"Static addresses are those configured; others are the running container's, matched to the interfaces by MAC. " +
-			"Loopback, link-local and multicast addresses are left out."),
-		"status":         computed.String("`running` or `stopped`, as the node says."),
-		"devices":        computed.StringMap("All volumes and network interfaces by slot, as PVE writes them, configured here or not; detached volumes are `unused0` and so on."),
-		"reinstallation": computed.StringMap("What the last reinstallation did to each volume, by slot: `kept`, `rebuilt`, `destroyed`, or `detached` for what the container does not own. A plan that reinstalls shows it beforehand."),
+		"addresses_stale": computed.Bool("Whether `addresses` are only the last known ones, because the container is not running or has not been queried yet. " +
+			"Static addresses come from the configuration; others are read from the running container and matched to interfaces by MAC address. " +
+			"Loopback, link-local and multicast addresses are omitted."),
+		"status":  computed.String("The actual power state: `running` or `stopped`."),
+		"devices": computed.StringMap("All volumes and network interfaces by slot, in Proxmox VE's own format, including unmanaged ones. Detached volumes are `unused0` and so on."),
+		"reinstallation": computed.StringMap("What the last reinstall did to each volume, by slot: `kept`, `rebuilt`, `destroyed`, or `detached` for what the container does not own. " +
+			"A plan that reinstalls shows it in advance."),
 	}
 }
 
@@ -122,7 +125,7 @@ func (r refuse) MarkdownDescription(context.Context) string { return string(r) }
 // ValidateString refuses every value.
 func (r refuse) ValidateString(_ context.Context, req validator.StringRequest, resp *validator.StringResponse) {
 	if !req.ConfigValue.IsNull() {
-		resp.Diagnostics.AddAttributeError(req.Path, "Containers never have "+req.Path.String(), string(r))
+		resp.Diagnostics.AddAttributeError(req.Path, "Containers do not support "+req.Path.String(), string(r))
 	}
 }
 
@@ -138,7 +141,7 @@ func (p powerWord) MarkdownDescription(ctx context.Context) string { return p.De
 // ValidateString tells what PVE could do from what makes no sense.
 func (powerWord) ValidateString(ctx context.Context, req validator.StringRequest, resp *validator.StringResponse) {
 	if req.ConfigValue.ValueString() == guests.PowerPaused {
-		resp.Diagnostics.AddAttributeError(req.Path, "Not yet supported: a paused container",
+		resp.Diagnostics.AddAttributeError(req.Path, "Containers cannot be paused",
 			lifecycle.ErrNoPause.Error()+`: power = "stopped".`)
 		return
 	}

@@ -28,13 +28,13 @@ var table = &settings.Group{
 		{
 			Name: "hostname", Key: "hostname", Source: settings.Required, Place: settings.Whole{}, Live: settings.AtOnce,
 			Form: settings.Text{Validators: []validator.String{framework.DNSName()}},
-			Doc:  "The container's host name, DNS labels. It identifies nothing: two guests may have the same.",
+			Doc:  "The container's host name, a DNS name. It does not have to be unique.",
 		},
 		guests.Description("container"),
-		guests.Tags("container"), guests.OnBoot("container"), guests.Protection("the container and its volumes, a reinstallation included"),
+		guests.Tags("container"), guests.OnBoot("container"), guests.Protection("the container and its volumes (also in a reinstall)"),
 		{
 			Name: "timezone", Key: "timezone", Place: settings.Whole{}, Form: settings.Text{Formats: []settings.Format{timeZone}},
-			Doc: "The time zone, such as `Europe/Paris`, or `host` for the node's. The template's own unless set.",
+			Doc: "The time zone, such as `Europe/Paris`, or `host` for the node's. Defaults to the template's.",
 		},
 		{
 			Name: "os_type", Key: "ostype", Place: settings.Whole{}, Kept: true,
@@ -48,27 +48,29 @@ var table = &settings.Group{
 			Doc: "The architecture of the system inside: `amd64`, `arm64`, `armhf`, `i386`, `riscv32` or `riscv64`. " +
 				"Defaults to what is detected in the template, or to `amd64` with `os_type = \"unmanaged\"`, and stays when it is removed.",
 		},
-		guests.HookScript("A script of the content `snippets` that the node runs when the container starts and stops. PVE takes it from root@pam alone, signed in with its password."),
+		guests.HookScript("A hook script, with the content type `snippets`, that the node runs when the container starts and stops. Requires root@pam logged in with a password."),
 		{
 			Name: "entrypoint", Key: "entrypoint", Place: settings.Whole{}, Form: settings.Text{Stored: rawLine}, Since: "9.1",
-			Doc: "The command that is the container's first process, from PVE 9.1 on. PVE's default is `/sbin/init`.",
+			Doc: "The command that runs as the container's init process. Requires PVE 9.1. Defaults to `/sbin/init`.",
 		},
 		{
 			Name: "environment", Key: "env", Place: settings.Whole{}, Since: "9.1",
 			Form: settings.TextSet{Spelling: nulList, Validators: []validator.Set{setvalidator.ValueStringsAre(stringvalidator.RegexMatches(variable,
 				"must be NAME=value, with a name of letters, digits and underscores, and a value without line breaks or control characters"))}},
-			Doc: "Variables of that process, each as `NAME=value`, from PVE 9.1 on. They are no place for secrets: PVE keeps them in the configuration.",
+			Doc: "Environment variables of the init process, each as `NAME=value`. Requires PVE 9.1. " +
+				"Do not put secrets here: they are stored in the container's configuration.",
 		},
 		{
 			Name: "ssh_keys", Source: settings.Local, Absent: types.ListNull(types.StringType),
 			Form: settings.TextList{Spelling: settings.KeyList, Validators: []validator.List{listvalidator.ValueStringsAre(framework.SSHKeys())}},
-			Doc: "Public SSH keys for root inside the container. A text may hold several, one a line, with blank lines and comments between them. " +
-				"They are set when it is made or reinstalled; PVE does not keep them.",
+			Doc: "Public SSH keys for root inside the container. An entry may contain several keys, one per line, with blank lines and comments. " +
+				"They are set only when the container is created or reinstalled, and cannot be read back.",
 		},
 		{
 			Name: "password_wo", Source: settings.Secret,
 			Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtLeast(5)}},
-			Doc:  "Root's password inside the container, write-only: it is in no state and no plan. It is set when the container is made or reinstalled.",
+			Doc: "The root password inside the container. Write-only: it is never stored in the state or the plan. " +
+				"It is set only when the container is created or reinstalled.",
 		},
 		guests.WaitFor("container", "then they are in the state after the first apply.", nil),
 		guests.OnWaitTimeout("container"),
@@ -82,44 +84,44 @@ var table = &settings.Group{
 }
 
 var cpuGroup = &settings.Group{
-	Name: "cpu", Doc: "The processors. What is not set is PVE's default.",
+	Name: "cpu", Doc: "CPU settings.",
 	Settings: []settings.Setting{
 		{
 			Name: "cores", Key: "cores", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 8192}, Live: settings.AtOnce,
-			Doc: "How many cores the container sees. PVE's default is all of the node's.",
+			Doc: "The number of cores that the container sees. Defaults to all cores of the node.",
 		},
 		{
 			Name: "limit", Key: "cpulimit", Place: settings.Whole{}, Form: settings.Number{}, Absent: types.Float64Value(0), Live: settings.AtOnce,
-			Doc: "How much processor time it may use, in cores: 1.5 is one and a half. PVE's default, 0, is no limit.",
+			Doc: "The CPU time limit in cores, such as `1.5`; `0` means no limit.",
 		},
 		{
 			Name: "units", Key: "cpuunits", Place: settings.Whole{}, Form: settings.Integer{Most: 10000}, Live: settings.AtOnce,
-			Doc: "Its weight against the node's other guests. PVE's default is 100.",
+			Doc: "The CPU weight relative to the node's other guests. Defaults to `100`.",
 		},
 	},
 }
 
 var memoryGroup = &settings.Group{
-	Name: "memory", Doc: "The memory. It changes while the container runs.",
+	Name: "memory", Doc: "Memory settings. Changes apply to a running container.",
 	Settings: []settings.Setting{
 		{
 			Name: "mib", Key: "memory", Place: lasting{"512"}, Form: settings.Integer{Least: 16}, Absent: types.Int64Value(512), Live: settings.AtOnce,
-			Doc: "Memory in MiB. PVE's default is 512.",
+			Doc: "Memory in MiB.",
 		},
 		{
 			Name: "swap_mib", Key: "swap", Place: lasting{"512"}, Form: settings.Integer{}, Absent: types.Int64Value(512), Live: settings.AtOnce,
-			Doc: "Swap in MiB, beside the memory. PVE's default is 512.",
+			Doc: "Swap in MiB, in addition to the memory.",
 		},
 	},
 }
 
 var featuresGroup = &settings.Group{
-	Name: "features", Doc: "What the container may do beyond the usual. PVE takes all but `nesting` from root@pam alone, signed in with its password.",
+	Name: "features", Doc: "Advanced container features. All but `nesting` require root@pam logged in with a password.",
 	Settings: []settings.Setting{
-		feature("nesting", isNever, "Whether containers may run inside, and systemd has what it wants. It needs the privilege `VM.Allocate`."),
-		feature("keyctl", isOn, "Whether the keyctl system call is allowed, as Docker needs it in an unprivileged container."),
+		feature("nesting", isNever, "Whether to allow nested containers, which systemd also needs. Requires `VM.Allocate`."),
+		feature("keyctl", isOn, "Whether to allow the keyctl system call, which Docker needs in an unprivileged container."),
 		feature("fuse", isOn, "Whether FUSE file systems may be mounted. Backups and suspending may hang then."),
-		feature("mknod", isOn, "Whether device nodes may be made, in an unprivileged container."),
+		feature("mknod", isOn, "Whether an unprivileged container may create device nodes."),
 		feature("force_rw_sys", isOn, "Whether /sys is writable in an unprivileged container."),
 		{
 			Name: "mount", Key: "features", Place: settings.Prop{Name: "mount"}, Form: settings.TextSet{Spelling: settings.SemicolonList.As(settings.OneLine, fileSystem)}, Root: settings.Always,
@@ -143,7 +145,7 @@ var (
 func feature(name string, root func(string) bool, doc string) settings.Setting {
 	return settings.Setting{
 		Name: name, Key: "features", Place: settings.Prop{Name: name}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Root: root,
-		Doc: doc + " PVE's default is `false`.",
+		Doc: doc,
 	}
 }
 
@@ -153,7 +155,7 @@ func isOn(value string) bool { return value == "1" }
 func isNever(string) bool { return false }
 
 var dnsGroup = &settings.Group{
-	Name: "dns", Doc: "The resolver. PVE takes the node's own where nothing is set.",
+	Name: "dns", Doc: "DNS settings. Defaults to those of the node.",
 	Settings: []settings.Setting{
 		{
 			Name: "servers", Key: "nameserver", Place: settings.Whole{}, Form: settings.TextList{Spelling: settings.BlankList.As(settings.Plain, nameServer)},
@@ -170,15 +172,15 @@ var consoleGroup = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "enabled", Key: "console", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true),
-			Doc: "Whether the container has a console device. PVE's default is `true`.",
+			Doc: "Whether the container has a console device.",
 		},
 		{
 			Name: "mode", Key: "cmode", Place: settings.Whole{}, Form: settings.Choice("tty", "console", "shell"), Absent: types.StringValue("tty"),
-			Doc: "What PVE's console shows: `tty` (default), `console`, or a `shell` without a login.",
+			Doc: "The console mode: `tty`, `console`, or `shell` for a shell without a login.",
 		},
 		{
 			Name: "tty_count", Key: "tty", Place: settings.Whole{}, Form: settings.Integer{Most: 6}, Absent: types.Int64Value(2),
-			Doc: "How many terminals the container has, up to 6. PVE's default is 2.",
+			Doc: "The number of terminals (ttys), up to 6.",
 		},
 	},
 }
@@ -189,9 +191,9 @@ var stopGroup = guests.StopGroup("container", "the container")
 
 var reinstallGroup = &settings.Group{
 	Name: "reinstall", Presence: true,
-	Doc: "What a changed `template` means. With it the container is rebuilt under its id: a new root volume is unpacked from the template, the mount points in " +
-		"`keep` come back with their data, and its other volumes are destroyed and created again. Firewall, ACL entries, HA, replication and backup jobs stay. " +
-		"Without it, a changed template **destroys and recreates** the container.",
+	Doc: "Rebuilds the container under the same VMID when `template` changes: a new root volume is unpacked from the template, the mount points " +
+		"in `keep` keep their data, and its other volumes are destroyed and created again. " +
+		"Firewall, ACL entries, HA, replication and backup jobs stay. Without it, a changed template **destroys and recreates** the container.",
 	Settings: []settings.Setting{
 		{
 			Name: "keep", Source: settings.Local, Absent: types.SetNull(types.StringType), Form: settings.TextSet{Spelling: settings.BlankList},

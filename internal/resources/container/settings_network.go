@@ -23,58 +23,58 @@ const (
 
 var networkGroup = &settings.Group{
 	Name: "network", Slots: settings.Numbered("net"), Live: settings.AtOnce, InDevices: true,
-	Doc: "The network interfaces, by slot (`net0` …). They come, go and change while the container runs.",
+	Doc: "The network interfaces, by slot (`net0` …). They can be added, changed and removed while the container runs.",
 	Settings: []settings.Setting{
 		{
 			Name: "name", Live: settings.AtOnce, Place: settings.Prop{Name: "name"}, Kept: true,
 			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[-_.A-Za-z0-9]+$`), "is the name of an interface such as eth0")}},
-			Doc:  "Its name inside the container; `eth0` of `net0` and so on unless set.",
+			Doc:  "The interface name inside the container. Defaults to `eth0` for `net0`, and so on.",
 		},
 		guests.DeprecatedAddresses("ipv4"), guests.DeprecatedAddresses("ipv6"),
 		{
 			Name: "mac_address", Live: settings.AtOnce, Place: settings.Prop{Name: "hwaddr"}, Kept: true, Filled: true,
 			Form: settings.Text{Fold: strings.ToUpper, Validators: []validator.String{framework.MAC()}},
-			Doc:  "The address. PVE gives each new interface one.",
+			Doc:  "The MAC address. Defaults to one that Proxmox VE generates.",
 		},
 		{
 			Name: "bridge", Live: settings.AtOnce, Place: settings.Prop{Name: "bridge"}, Kept: true,
 			Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
-			Doc:  "The bridge or VNet that it is attached to; the provider's default unless set.",
+			Doc:  "The bridge or VNet to attach to. Defaults to the provider's `defaults.bridge`.",
 		},
 		{
 			Name: "vlan", Live: settings.AtOnce, Place: settings.Prop{Name: "tag"}, Form: guests.VLAN,
-			Doc: "The VLAN that the bridge puts it into.",
+			Doc: "The VLAN tag.",
 		},
 		{
 			Name: "trunks", Live: settings.AtOnce, Place: settings.Prop{Name: "trunks"},
 			Form: settings.TextSet{Spelling: settings.SemicolonList, Validators: []validator.Set{setvalidator.ValueStringsAre(
 				stringvalidator.RegexMatches(regexp.MustCompile(`^\d+$`), "is a VLAN such as 20"))}},
-			Doc: "The VLANs that reach the container with their tags, such as `[\"10\", \"20\"]`; PVE takes no ranges here.",
+			Doc: "The VLAN trunks that are passed to the container tagged, such as `[\"10\", \"20\"]`. Ranges are not supported.",
 		},
 		{
 			Name: "firewall", Live: settings.AtOnce, Place: settings.Prop{Name: "firewall"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			Doc: "Whether PVE's firewall filters it. PVE's default is `false`.",
+			Doc: "Whether the Proxmox VE firewall filters this interface.",
 		},
 		{
 			Name: "rate_mbps", Live: settings.AtOnce, Place: settings.Prop{Name: "rate"}, Form: settings.Number{},
-			Doc: "The most that it may transfer, in MB per second; unlimited unless set.",
+			Doc: "The rate limit in MB per second. Defaults to unlimited.",
 		},
 		{
 			Name: "mtu", Live: settings.Unnoticed, Place: settings.Prop{Name: "mtu"}, Form: settings.Integer{Least: 64, Most: 65535},
-			Doc: "The size of its largest packet in bytes; the bridge's unless set. A change is in force from the next start on, which PVE does not tell.",
+			Doc: "The MTU in bytes. Defaults to the bridge's. A change takes effect at the next start, although Proxmox VE does not list it as pending.",
 		},
 		{
 			Name: "link_down", Live: settings.AtOnce, Place: settings.Prop{Name: "link_down"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			Doc: "Whether the cable is pulled. PVE's default is `false`.",
+			Doc: "Whether the link is disconnected.",
 		},
 		{
 			Name: "host_managed", Live: settings.AtOnce, Place: settings.Prop{Name: "host-managed"}, Form: settings.Boolean{}, Since: "9.1",
-			Doc: "Whether the node sees to the addresses, DHCP included, for a container that has nothing to do so itself, from PVE 9.1 on. " +
-				"PVE turns it on for the interfaces with which a container is made from an OCI image; it does no SLAAC.",
+			Doc: "Whether the node configures the addresses, including DHCP, for a container without its own network management. Requires PVE 9.1. " +
+				"Proxmox VE enables it on the initial interfaces of a container created from an OCI image. SLAAC is not supported.",
 		},
 	},
 	Groups: guests.AddressGroups(
-		guests.Methods{Names: []string{methodDHCP, methodManual}, Doc: "`dhcp`, or `manual`: the container sees to it itself."},
+		guests.Methods{Names: []string{methodDHCP, methodManual}, Doc: "`dhcp`, or `manual` to configure the address inside the container."},
 		guests.Methods{Names: []string{methodDHCP, methodAuto, methodManual}, Doc: "`dhcp`, `auto` (SLAAC), or `manual`."},
 	),
 }

@@ -27,7 +27,7 @@ var otherVolumes = proxmox.Slots{"mp", "unused"}
 
 var rootGroup = &settings.Group{
 	Name: "root_volume", Device: rootSlot, Lasting: true, InDevices: true,
-	Doc: "The root volume. It is unpacked from the template, always in the backup, and grows.",
+	Doc: "The root volume (`rootfs`). It is unpacked from the template, is always backed up, and can grow.",
 	Settings: append([]settings.Setting{
 		{
 			Name: "volume", Source: settings.Reported, Place: settings.Prop{Name: "volume", Bare: true}, Form: settings.Text{},
@@ -35,15 +35,15 @@ var rootGroup = &settings.Group{
 		},
 		{
 			Name: "in_backup", Source: settings.Reported, Place: always{}, Form: settings.Boolean{},
-			Doc: "Whether backups include the volume: of the root volume, always.",
+			Doc: "Whether backups include the volume. Always `true` for the root volume.",
 		},
 	}, volumeSettings...),
 }
 
 var mountGroup = &settings.Group{
 	Name: "mount_points", Slots: settings.Numbered("mp"), Arrange: arrangeMount, Live: settings.MostlyAtOnce, InDevices: true, Volume: isVolume,
-	Doc: "The mount points, by slot (`mp0` …): new volumes with `storage` and `size_gib`, existing ones by `volume`, or folders and devices of the node. " +
-		"In contrast to a VM's disks, a mount point is in no backup unless `backup` says so.",
+	Doc: "The mount points, by slot (`mp0` …): new volumes with `storage` and `size_gib`, existing ones by `volume`, or bind mounts and devices " +
+		"of the node. Unlike a VM's disks, a mount point is backed up only with `backup = true`.",
 	Settings: append([]settings.Setting{
 		{
 			Name: "path", Source: settings.Required, Place: settings.Prop{Name: "mp"},
@@ -53,27 +53,27 @@ var mountGroup = &settings.Group{
 		{
 			Name: "volume", Source: settings.Structural, Place: settings.Prop{Name: "volume", Bare: true}, Live: settings.AtOnce, Filled: true,
 			Form: settings.Text{Stored: rawLine}, Root: isHostPath,
-			Doc: "PVE's id of an existing volume, or an absolute path of the node: a folder (bind mount) or a device, which PVE takes from root@pam alone, " +
-				"signed in with its password. Leave it out to create a new volume. A volume of another guest is never resized, moved or deleted.",
+			Doc: "The id of an existing volume, or the absolute path of a directory (bind mount) or device on the node; paths require root@pam logged in " +
+				"with a password. Omit it to create a new volume. A volume of another guest is never resized, moved or deleted.",
 		},
 		{
 			Name: "backup", Place: settings.Prop{Name: "backup"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			Doc: "Whether backups include the volume. PVE's default is `false`, the opposite of a VM's disks.",
+			Doc: "Whether backups include the volume. Defaults to `false`, unlike a VM's disks.",
 		},
 		{
 			Name: "in_backup", Source: settings.Reported, Place: inBackup{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			Doc: "Whether backups really include it: never of folders and devices of the node.",
+			Doc: "Whether backups actually include the mount point. Always `false` for bind mounts and devices.",
 		},
 		{
 			Name: "read_only", Place: settings.Prop{Name: "ro"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			Doc: "Whether it is mounted read-only. PVE's default is `false`.",
+			Doc: "Whether it is mounted read-only.",
 		},
 		{
 			Name: "keep_attributes", Place: settings.Prop{Name: "keepattrs"}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Since: "9.1",
-			Doc: "Whether a new volume takes owner, group and access mode of the folder that it is mounted on, where there is one, from PVE 9.1 on. PVE's default is `false`.",
+			Doc: "Whether a new volume inherits owner, group and mode from the directory that it is mounted on, if that exists. Requires PVE 9.1.",
 		},
-		guests.OnRemoval("What becomes of the volume when the mount point is no longer configured: `detach` (default) keeps it as an unused volume of the container, " +
-			"`destroy` removes it with its data."),
+		guests.OnRemoval("What happens to the volume when the mount point is removed from the configuration: `detach` keeps it as an unused volume of the " +
+			"container, `destroy` deletes it with its data. Defaults to `detach`."),
 	}, volumeSettings...),
 }
 
@@ -82,8 +82,8 @@ var volumeSettings = []settings.Setting{
 	{
 		Name: "storage", Source: settings.Structural, Place: volumeStorage{}, Live: settings.AtOnce, Filled: true,
 		Form: settings.Text{Validators: []validator.String{framework.StorageName()}},
-		Doc: "The storage that holds the volume, with the content `rootdir`; a new one is made on the provider's default unless set. " +
-			"Another storage moves the volume. PVE does that while the container is stopped: one that runs is stopped for it and started again where `reboot` is `auto`.",
+		Doc: "The storage of the volume, with the content type `rootdir`. Defaults to the provider's `defaults.storage` for a new volume. " +
+			"Changing this moves the volume, which requires a stopped container: with `reboot = \"auto\"` a running one is stopped and started again.",
 	},
 	{
 		Name: "size_gib", Source: settings.Structural, Place: settings.Prop{Name: "size"}, Live: settings.AtOnce,
@@ -93,19 +93,19 @@ var volumeSettings = []settings.Setting{
 	},
 	{
 		Name: "acl", Place: settings.Prop{Name: "acl"}, Form: settings.Boolean{},
-		Doc: "Whether access control lists are on; the file system's own default unless set.",
+		Doc: "Whether POSIX ACLs are enabled. Defaults to the file system's own setting.",
 	},
 	{
 		Name: "quota", Place: settings.Prop{Name: "quota"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-		Doc: "Whether user quotas are on; privileged containers only. PVE's default is `false`.",
+		Doc: "Whether user quotas are enabled. Privileged containers only.",
 	},
 	{
 		Name: "replicate", Place: settings.Prop{Name: "replicate"}, Form: settings.Boolean{}, Absent: types.BoolValue(true),
-		Doc: "Whether replication jobs include the volume. PVE's default is `true`.",
+		Doc: "Whether replication jobs include the volume.",
 	},
 	{
 		Name: "shared", Place: settings.Prop{Name: "shared"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-		Doc: "Whether the volume is to be found on all nodes although its storage is not shared. PVE's default is `false`.",
+		Doc: "Whether to mark the mount point as available on all nodes although its storage is not shared.",
 	},
 	{
 		Name: "mount_options", Place: settings.Prop{Name: "mountoptions"}, Form: settings.TextSet{Spelling: settings.SemicolonList.As(settings.OneLine, mountOption)},
@@ -113,30 +113,30 @@ var volumeSettings = []settings.Setting{
 	},
 	{
 		Name: "id_map", Place: settings.Prop{Name: "idmap"}, Form: settings.Text{Formats: []settings.Format{idMap}}, Since: "9.1",
-		Doc: "How ids inside map to ids of the volume: `passthrough`, or entries such as `u:0:100000:65536`, from PVE 9.1 on.",
+		Doc: "The user and group id mapping of the mount point: `passthrough`, or entries such as `u:0:100000:65536`. Requires PVE 9.1.",
 	},
 }
 
 var deviceGroup = &settings.Group{
 	Name: "passthrough", Slots: settings.Numbered("dev"), Live: settings.MostlyAtOnce, InDevices: true,
-	Doc: "Devices of the node, by slot (`dev0` …). PVE takes them from root@pam alone, signed in with its password.",
+	Doc: "Devices passed through from the node, by slot (`dev0` …). Requires root@pam logged in with a password.",
 	Settings: []settings.Setting{
 		{
 			Name: "path", Source: settings.Required, Place: settings.Prop{Name: "path", Bare: true}, Form: settings.Text{Stored: rawLine, Formats: []settings.Format{devicePath}}, Root: settings.Always,
 			Doc: "The device on the node, such as `/dev/dri/renderD128`.",
 		},
 		{
-			Name: "mode", Place: settings.Prop{Name: "mode"}, Form: settings.Text{Formats: []settings.Format{deviceMode}}, Root: settings.Always, Doc: "Its access mode inside, such as `0660`.",
+			Name: "mode", Place: settings.Prop{Name: "mode"}, Form: settings.Text{Formats: []settings.Format{deviceMode}}, Root: settings.Always, Doc: "The access mode of the device inside the container, such as `0660`.",
 		},
 		{
-			Name: "uid", Place: settings.Prop{Name: "uid"}, Form: settings.Integer{}, Root: settings.Always, Doc: "Its owner inside.",
+			Name: "uid", Place: settings.Prop{Name: "uid"}, Form: settings.Integer{}, Root: settings.Always, Doc: "The user id that owns the device inside the container.",
 		},
 		{
-			Name: "gid", Place: settings.Prop{Name: "gid"}, Form: settings.Integer{}, Root: settings.Always, Doc: "Its group inside.",
+			Name: "gid", Place: settings.Prop{Name: "gid"}, Form: settings.Integer{}, Root: settings.Always, Doc: "The group id that owns the device inside the container.",
 		},
 		{
 			Name: "deny_write", Place: settings.Prop{Name: "deny-write"}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Root: settings.Always,
-			Doc: "Whether the container may only read it. PVE's default is `false`.",
+			Doc: "Whether the device is read-only for the container.",
 		},
 	},
 }

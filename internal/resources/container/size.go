@@ -23,7 +23,7 @@ func (d *containerDraft) checkSizes() {
 		case !settings.IsKnown(want), !d.keepsVolume(slot), real.Size != nil && real.Size.Satisfies(size):
 		case !d.Creates() && d.RejectForeign(here, slot, "resize"), real.Size == nil:
 		case size < *real.Size:
-			d.Diags.AddAttributeError(here, slot+" is larger than configured",
+			d.Diags.AddAttributeError(here, slot+" cannot shrink: it is larger than configured",
 				fmt.Sprintf("The volume is %s, configured is %s. PVE can neither shrink a volume nor remove its size limit: configure at least size_gib = %v.",
 					real.Size, size, settings.InGiB(*real.Size)))
 		}

@@ -72,7 +72,7 @@ func findImported(ctx context.Context, client *proxmox.Client, volid string, ado
 	v, found := lifecycle.FindVolume(config, volid, "")
 	switch {
 	case !found:
-		return v, fmt.Errorf("it is no disk of %s", who)
+		return v, fmt.Errorf("it is not a disk of %s", who)
 	case lifecycle.HoldsVolumes(config):
 		return v, nil
 	case v.Holder.UID != "":

@@ -22,16 +22,16 @@ const longestName = 56
 // Schema describes the resource.
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "A data disk that survives every replacement and destroy of the VM that uses it. " +
-			"Attach it with `disks = { scsi1 = { volume = proxmox_volume.data.volume_id } }` on `proxmox_vm`, to one VM at a time.\n\n" +
-			"Proxmox VE deletes a disk with the VM that owns it, so a holder owns the volume: a protected VM named `volume-<name>` that never starts and takes one id of `vmid_range`. " +
+		MarkdownDescription: "Manages a data disk that survives the replacement or destruction of the VM that uses it.\n\nAttach it with `disks = { scsi1 = { volume " +
+			"= proxmox_volume.data.volume_id } }` on `proxmox_vm`, to one VM at a time.\n\nProxmox VE deletes a disk with the VM that owns it, so a " +
+			"holder owns the volume: a protected VM named `volume-<name>` that never starts and takes one id of `vmid_range`. " +
 			"The volume is in the backups of the VM that uses it, not of the holder; while it is detached, it is in no backup. " +
 			"On a local storage it keeps its VM on that node, without `ha` and `replication`.",
 		Attributes: map[string]schema.Attribute{
 			"name": schema.StringAttribute{
 				Required: true, Validators: []validator.String{framework.DNSName(), stringvalidator.LengthAtMost(longestName)},
-				MarkdownDescription: "The volume's name: letters, digits, dots and hyphens. It must be unique in the configuration, and should be in `vmid_range`: " +
-					"by it the next apply finds a volume that a killed apply has created.",
+				MarkdownDescription: "The volume's name: letters, digits, dots and hyphens. It must be unique in the configuration, and should be unique among the volumes " +
+					"in `vmid_range`: after an interrupted apply, the next one finds the volume by its name.",
 			},
 			"storage": schema.StringAttribute{
 				Required: true, Validators: []validator.String{framework.StorageName()},

@@ -324,7 +324,7 @@ func TestImportAndList(t *testing.T) {
 
 	own, _, _ := strings.Cut(configOf(t, lab, 20001)["scsi0"], ",")
 	for id, words := range map[string]string{
-		"20000": "Invalid import id", own: "is destroyed with it", "local-lvm:vm-20000-disk-7": "it is no disk of", "adopt:local-lvm:vm-100-disk-0": "outside",
+		"20000": "Invalid import id", own: "is destroyed with it", "local-lvm:vm-20000-disk-7": "it is not a disk of", "adopt:local-lvm:vm-100-disk-0": "outside",
 	} {
 		_, diagnostics := lab.Import(t, "proxmox_volume", id, nil)
 		diagnostics.Errors().Says(t, words)
