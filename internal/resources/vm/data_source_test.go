@@ -47,7 +47,7 @@ func TestDataSourceRefused(t *testing.T) {
 	for says, by := range map[string]block{
 		"vmid":                       {},
 		"VM 299 in the cluster":      {"vmid": 299},
-		`name "nobody"`:              {"name": "nobody"},
+		`named "nobody"`:             {"name": "nobody"},
 		"300 on pve1, 301 on pve1":   {"name": "twin"},
 		"0 VMs":                      {"uid": "0b9a9d5c-5f0e-4c0f-8f55-2f1d6b1c7a11"},
 		"Invalid Attribute Combinat": {"vmid": 300, "name": "twin"},
