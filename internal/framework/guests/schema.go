@@ -51,6 +51,12 @@ type Words struct {
 	Moves string
 }
 
+// Recreates returns the sentence for the description of an attribute that
+// forces replacement. The noun is "VM", "container" or "template".
+func Recreates(noun string) string {
+	return "Changing this destroys and recreates the " + noun + "."
+}
+
 // Attributes are those of all guests that are no settings of theirs: where a guest
 // is, and what is found out about it.
 func Attributes(w Words) map[string]schema.Attribute {
