@@ -113,7 +113,7 @@ func TestRefused(t *testing.T) {
 		says   string
 	}{
 		"out of the range":      {"proxmox_backup", protocol.Object{"vmid": 9000, "storage": "local"}, "outside the range"},
-		"a stranger":            {"proxmox_backup", protocol.Object{"vmid": 20002, "storage": "local"}, "was not made here"},
+		"a stranger":            {"proxmox_backup", protocol.Object{"vmid": 20002, "storage": "local"}, "is an unmanaged guest"},
 		"another uid":           {"proxmox_migrate", protocol.Object{"vmid": vm, "uid": "5f0c1f3e-6a7b-4c8d-9e0f-000000000000", "node": "pve2"}, "another guest's marker"},
 		"a storage for disks":   {"proxmox_backup", protocol.Object{"vmid": vm, "storage": "local-lvm"}, "local-lvm"},
 		"an unknown node":       {"proxmox_migrate", protocol.Object{"vmid": vm, "node": "nowhere"}, "nowhere"},

@@ -16,7 +16,7 @@ var container = &kind{
 	guest: "container", command: lifecycle.CommandContainer,
 	docs: map[string]string{
 		"": "Starts, stops, shuts down or reboots one of the provider's containers, and waits for the result.\n\n" +
-			"`pause` and `resume` are rejected as *not yet*, since Proxmox VE's call for them is experimental and fails. A command that does not apply is rejected " +
+			"`pause` and `resume` are rejected, since Proxmox VE's call for them is experimental and fails. A command that does not apply is rejected " +
 			"with the reason before anything is changed.",
 		"command":    "`start`, `stop`, `shutdown` or `reboot`.",
 		"vmid":       "The container, inside the provider's `vmid_range`.",

@@ -98,14 +98,14 @@ func TestPowerRefused(t *testing.T) {
 	protocol.EachLab(t, newLab, func(t *testing.T, lab *protocol.Lab) {
 		before := lab.Counters().Snapshot()
 		for says, config := range map[string]protocol.Object{
-			"does not fit, never":    {"command": "pause", "vmid": 101, "foreign": true},
-			"does not run":           {"command": "reboot", "vmid": 20000},
-			"not yet":                {"command": "pause", "vmid": 20000},
-			"is not paused":          {"command": "resume", "vmid": 20000},
-			"not in the fence scope": {"command": "start", "vmid": 20000, "foreign": true},
-			"outside the range":      {"command": "start", "vmid": 101},
-			"another guest's marker": {"command": "start", "vmid": 20000, "uid": "00000000-0000-4000-8000-000000000000"},
-			"explode":                {"command": "explode", "vmid": 20000},
+			"is not possible for this guest": {"command": "pause", "vmid": 101, "foreign": true},
+			"does not run":                   {"command": "reboot", "vmid": 20000},
+			"not yet":                        {"command": "pause", "vmid": 20000},
+			"is not paused":                  {"command": "resume", "vmid": 20000},
+			"not in the fence scope":         {"command": "start", "vmid": 20000, "foreign": true},
+			"outside the range":              {"command": "start", "vmid": 101},
+			"another guest's marker":         {"command": "start", "vmid": 20000, "uid": "00000000-0000-4000-8000-000000000000"},
+			"explode":                        {"command": "explode", "vmid": 20000},
 		} {
 			if _, diagnostics := lab.InvokeAction(t, "proxmox_vm_power", config); !strings.Contains(diagnostics.Errors().String(), says) {
 				t.Errorf("%v: %s", config, diagnostics)

@@ -84,7 +84,7 @@ func TestAccConnection_tls(t *testing.T) {
 		t.Errorf("they are trusted:\n%s", output)
 	}
 	acctest.Says(t, output,
-		"certificate is not the pinned one", fingerprint(t, target.Direct), "If the node's certificate was renewed, set tls_fingerprint anew",
+		"certificate is not the pinned one", fingerprint(t, target.Direct), "If the node's certificate was renewed, update tls_fingerprint",
 		"certificate was signed by an unknown authority", "Name the CA that signed it in ca_file or ca_pem",
 		"certificate is for another name", "192.0.2.1", "Use a name that the certificate holds as endpoint",
 		"certificate is expired or not yet valid", "pvecm updatecerts",

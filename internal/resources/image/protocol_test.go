@@ -402,7 +402,7 @@ func TestSharedImage(t *testing.T) {
 	second, _ := lab.Manage(t, kind).Plan(t, config)
 	go func() { loading <- first.Apply(t) }()
 	protocol.Must(t, lab.Faults().Reached(t.Context(), id))
-	second.Apply(t).Single(t, "another resource of this run loads shared-nfs:iso/a.iso, too")
+	second.Apply(t).Single(t, "another resource of this run also downloads or uploads shared-nfs:iso/a.iso")
 	lab.Faults().Release(id)
 	if diagnostics := <-loading; len(diagnostics) != 0 {
 		t.Error(diagnostics)

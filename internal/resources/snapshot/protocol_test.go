@@ -151,7 +151,7 @@ func TestRefused(t *testing.T) {
 	}{
 		"a container's memory": {protocol.Object{"vmid": 20001, "include_ram": true}, "Cannot include RAM in the snapshot of a container"},
 		"a raw file":           {protocol.Object{"vmid": 20002}, "its storage does not support snapshots"},
-		"a stranger":           {protocol.Object{"vmid": 20003}, "was not made here"},
+		"a stranger":           {protocol.Object{"vmid": 20003}, "is an unmanaged guest"},
 		"a reserved name":      {protocol.Object{"name": "current"}, "none of"},
 		"a short name":         {protocol.Object{"name": "x"}, "at least two letters"},
 	} {
