@@ -47,12 +47,12 @@ func TestPlansNamePrivileges(t *testing.T) {
 		"a container": {
 			"proxmox_container", "nothing",
 			protocol.Object{"hostname": "db", "template": "local:vztmpl/x.tar.zst", "root_volume": protocol.Object{"size_gib": 4}},
-			[]string{"has no privileges", "VM.Allocate on /pool/terraform, to make and destroy guests (container.create)"},
+			[]string{"has no privileges", "VM.Allocate on /pool/terraform, to create and destroy guests (container.create)"},
 		},
 		"a privileged container": {
 			"proxmox_container", "least",
 			container(protocol.Object{"unprivileged": false}),
-			[]string{"Cannot make a privileged container", "Sys.Modify on /, to make a privileged container, whose root is the node's root (container.privileged)"},
+			[]string{"Cannot create a privileged container", "Sys.Modify on /, to create a privileged container, whose root is the node's root (container.privileged)"},
 		},
 		"an unprivileged container": {"proxmox_container", "least", container(nil), nil},
 		"a container that names no network": {
