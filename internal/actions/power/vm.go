@@ -19,8 +19,8 @@ var vm = &kind{
 	guest: "VM", foreign: true, command: lifecycle.Command,
 	docs: map[string]string{
 		"": "Starts, stops, shuts down, reboots, pauses or resumes a VM, and waits for the result.\n\n" +
-			"The HA manager starts and stops a VM that it manages, and updates its requested state. A command that does not apply is rejected before any call, as " +
-			"*never* or *not yet*, with the reason.",
+			"The HA manager starts and stops a VM that it manages, and updates its requested state. A command that does not apply is rejected before any call, " +
+			"with the reason.",
 		"command":    "One of `" + strings.Join(lifecycle.PowerVerbs(), "`, `") + "`.",
 		"vmid":       "The VM.",
 		"uid":        fences.Docs["uid"],

@@ -20,7 +20,7 @@ func (a *assessment) judgeCapability(name string, found privilegeModel) {
 	case len(found.Missing) == 0:
 		a.add("capability", name, met, "held on some objects: %s", strings.Join(found.Inferred, ", "))
 	case a.held.Empty():
-		a.add("capability", name, unmet, "the token holds no privileges at all. %s", framework.Separation)
+		a.add("capability", name, unmet, "the token has no privileges. %s", framework.Separation)
 	default:
 		a.add("capability", name, unmet, "missing: %s", strings.Join(found.Missing, ", "))
 	}

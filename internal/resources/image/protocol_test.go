@@ -440,7 +440,7 @@ func TestImportOfAnImage(t *testing.T) {
 	config["checksum"] = sha256of("two")
 	found.Apply(t, config).Single(t, "differs from the configured source")
 	for id, says := range map[string]string{
-		"local:snippets/user.yaml": "it is not an ISO image", "local-lvm:vm-100-disk-0": "it is no ISO image", "local:iso/b.iso": "there is no such image on pve1, pve2, pve3",
+		"local:snippets/user.yaml": "it is not an ISO image", "local-lvm:vm-100-disk-0": "it is not an ISO image", "local:iso/b.iso": "there is no such image on pve1, pve2, pve3",
 	} {
 		_, diagnostics := lab.Import(t, kind, id, nil)
 		diagnostics.Single(t, "import", says)
