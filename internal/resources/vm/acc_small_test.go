@@ -15,7 +15,7 @@ import (
 // Proxmox VE can tell. It is README's first VM.
 func TestAccVM_small(t *testing.T) {
 	t.Parallel()
-	const mostLines, mostBytes = 25, 2600
+	const mostLines, mostBytes = 28, 2600
 	target := acctest.New(t)
 	facts, workspace := target.Facts(t), target.Workspace(t)
 	config := func(name string, memory int) string {

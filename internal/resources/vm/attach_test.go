@@ -70,7 +70,7 @@ func TestHostDeviceOfRoot(t *testing.T) {
 	protocol.Must(t, err)
 	protocol.Must(t, root.Configure(t.Context(), 20000, byhand.Params{"scsi1": "/dev/sdb"}))
 	d.apply(t, config(block{"disks": block{"scsi1": block{"host_device": "/dev/sdb"}}}))
-	d.refused(t, config(block{"disks": block{"scsi1": block{"backup": false}}}), "scsi1 is a device of the node")
+	d.refused(t, config(block{"disks": block{"scsi1": block{"backup": false}}}), "scsi1 is a host device")
 }
 
 // TestHostDeviceAndRestore: a device of the node never comes from a backup.

@@ -105,7 +105,7 @@ func TestSeedOfAVMThatIsGone(t *testing.T) {
 			if test.after != nil {
 				test.after(t, d, volid)
 			}
-			if said := d.Refresh(t).String(); !strings.Contains(said, "was deleted") || strings.Contains(said, volid) != test.kept {
+			if said := d.Refresh(t).String(); !strings.Contains(said, "no longer exists") || strings.Contains(said, volid) != test.kept {
 				t.Errorf("the refresh says %s", said)
 			}
 			if kept := d.State != nil; kept != test.kept {
