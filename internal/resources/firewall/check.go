@@ -77,7 +77,7 @@ func (c *check) inRange(data *framework.ProviderData) {
 	if !c.scope.OfGuest() || !data.RequireVMIDRange(c.diags) || data.VMIDRange.Contains(c.scope.VMID) {
 		return
 	}
-	c.diags.AddAttributeError(path.Root("scope"), "The guest lies outside vmid_range",
+	c.diags.AddAttributeError(path.Root("scope"), "The guest is outside vmid_range",
 		fmt.Sprintf("Guest %d is not in %s, and the provider changes no guest outside that range.", c.scope.VMID, data.VMIDRange))
 }
 
