@@ -100,7 +100,7 @@ func TestPowerRefused(t *testing.T) {
 		for says, config := range map[string]protocol.Object{
 			"is not possible for this guest": {"command": "pause", "vmid": 101, "foreign": true},
 			"does not run":                   {"command": "reboot", "vmid": 20000},
-			"not yet":                        {"command": "pause", "vmid": 20000},
+			"is not possible in this state":  {"command": "pause", "vmid": 20000},
 			"is not paused":                  {"command": "resume", "vmid": 20000},
 			"not in the fence scope":         {"command": "start", "vmid": 20000, "foreign": true},
 			"outside the range":              {"command": "start", "vmid": 101},
