@@ -270,7 +270,7 @@ func TestPassword(t *testing.T) {
 		t.Errorf("%s%v", diagnostics, ticket)
 	}
 	_, diagnostics = open(protocol.Object{"username": "ann@pve", "password": "Test12345!"})
-	diagnostics.Single(t, "does not let ann@pve in")
+	diagnostics.Single(t, "rejected the login of ann@pve")
 	if own, diagnostics := open(nil); own["username"] != "root@pam" || own["ticket"] == nil {
 		t.Errorf("%s%v", diagnostics, own)
 	}

@@ -101,5 +101,5 @@ func TestAccountNeedsRoot(t *testing.T) {
 	t.Parallel()
 	lab := networkLab(t)
 	_, diagnostics := lab.Manage(t, accountCourse.kind).Plan(t, accountCourse.config)
-	diagnostics.Single(t, "root@pam alone", `username = "root@pam"`)
+	diagnostics.Single(t, "only root@pam can", `username = "root@pam"`)
 }

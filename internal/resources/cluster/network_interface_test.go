@@ -106,7 +106,7 @@ func TestDHCP(t *testing.T) {
 		t.Errorf("it is not left as it is: %s", diagnostics)
 	}
 	_, diagnostics = bridge.Plan(t, with(as, o{"comment": "Guests"}))
-	diagnostics.Single(t, "vmbr9 would lose the address", "DHCP")
+	diagnostics.Single(t, "vmbr9 would lose its DHCP address", "DHCP")
 }
 
 // TestNetworkWaiting leaves alone what others have written and not applied.
@@ -115,7 +115,7 @@ func TestNetworkWaiting(t *testing.T) {
 	lab := networkLab(t)
 	mine.make(t, lab)
 	object := lab.Manage(t, networkCourse.kind)
-	object.Apply(t, networkCourse.config).Single(t, "changes that others have made wait on node pve1", "vmbr9", "apply_waiting = true")
+	object.Apply(t, networkCourse.config).Single(t, "node pve1 has pending network changes by others", "vmbr9", "apply_waiting = true")
 	if object.State != nil {
 		t.Errorf("it is there: %v", object.State)
 	}

@@ -62,5 +62,5 @@ func TestWaitingInterfaces(t *testing.T) {
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
 	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/nodes/pve1/network", byhand.Params{"iface": "vmbr9", "type": "bridge"}, nil))
 	_, diagnostics := lab.Manage(t, "proxmox_sdn_apply").Plan(t, protocol.Object{})
-	diagnostics.Single(t, "wait on node pve1, and are applied, too", "vmbr9")
+	diagnostics.Single(t, "on node pve1 are applied with the SDN", "vmbr9")
 }
