@@ -165,7 +165,7 @@ func TestNoClone(t *testing.T) {
 			object{"reinstall": object{"keep": []any{"mp0"}}}, "reinstall", "Cannot use reinstall with clone_from",
 		},
 		"more privileges": {object{"unprivileged": false}, "unprivileged", "Cannot change unprivileged when cloning container 9100"},
-		"a smaller one":   {object{"root_volume": object{"size_gib": 0.5}}, "root_volume.size_gib", "rootfs is larger than configured"},
+		"a smaller one":   {object{"root_volume": object{"size_gib": 0.5}}, "root_volume.size_gib", "rootfs cannot shrink"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			lab.NextRun(t)

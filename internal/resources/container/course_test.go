@@ -235,7 +235,7 @@ func TestKeptVolumeGone(t *testing.T) {
 
 	lab.NextRun(t)
 	guest.Refresh(t)
-	guest.Apply(t, changed).Says(t, "a volume in reinstall.keep is missing", "take mp0 out of reinstall.keep")
+	guest.Apply(t, changed).Says(t, "a volume in reinstall.keep is missing", "remove mp0 from reinstall.keep")
 	if guest.State == nil || vmids(t, lab) != "[{20001}]" {
 		t.Fatalf("there are %s, and in the state %v", vmids(t, lab), guest.State)
 	}

@@ -104,7 +104,7 @@ func TestVolumeByItsID(t *testing.T) {
 		return placed(object{"node": "pve1", "power": "stopped", "mount_points": object{"mp0": data(mount)}})
 	}
 	apply(t, guest, with(nil))
-	wantRefused(t, guest, with(object{"volume": "local-lvm:vm-20000-disk-7", "size_gib": nil}), "mount_points.mp0.volume", "mp0 has another volume")
+	wantRefused(t, guest, with(object{"volume": "local-lvm:vm-20000-disk-7", "size_gib": nil}), "mount_points.mp0.volume", "mp0 already has another volume")
 	wantRefused(t, guest, with(object{"volume": "local-lvm:vm-20000-disk-1", "storage": "shared-nfs", "size_gib": nil}),
 		"mount_points.mp0.storage", "mp0 cannot move to another storage while volume is set")
 }

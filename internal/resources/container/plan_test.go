@@ -198,7 +198,7 @@ func TestSettledInPlace(t *testing.T) {
 	guest := lab.Manage(t, "proxmox_container")
 	config := keeping(object{"reinstall": nil})
 	apply(t, guest, config)
-	wantRefused(t, guest, keeping(object{"reinstall": nil, "root_volume": object{"storage": "local-lvm", "size_gib": 0.5}}), "root_volume.size_gib", "rootfs is larger than configured")
+	wantRefused(t, guest, keeping(object{"reinstall": nil, "root_volume": object{"storage": "local-lvm", "size_gib": 0.5}}), "root_volume.size_gib", "rootfs cannot shrink")
 
 	plan, diagnostics := guest.Plan(t, keeping(object{"reinstall": nil, "ssh_keys": []any{"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIEGhmjZRhwJ4XvXtEJ4HZmBHsyr6gvz6Yx4xYtK7sEzk me"}}))
 	if plan == nil {
