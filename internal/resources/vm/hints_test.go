@@ -12,7 +12,7 @@ func TestOthersSpellings(t *testing.T) {
 		config block
 		says   []string
 	}{
-		"VLAN 0":  {block{"network": block{"net0": block{"vlan": 0}}}, []string{"None is null", "vlan is 0", "set it to null"}},
+		"VLAN 0":  {block{"network": block{"net0": block{"vlan": 0}}}, []string{"must be at least 1", "vlan is 0", "set it to null"}},
 		"VLAN -1": {block{"network": block{"net0": block{"vlan": -1}}}, []string{"vlan is -1"}},
 		"an address by DHCP": {
 			block{"cloud_init": block{"interfaces": block{"net0": block{"ipv4": block{"address": "dhcp"}}}}}, []string{`Write method = "dhcp"`},
