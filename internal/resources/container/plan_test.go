@@ -156,7 +156,7 @@ func TestReinstallRefusedAtPlan(t *testing.T) {
 		"one not configured":  {false, nil, object{"reinstall": object{"keep": []any{"mp5"}}}, "reinstall.keep", "mp5 is not in mount_points"},
 		"one not there":       {false, nil, object{"reinstall": object{"keep": []any{"mp4"}}, "mount_points": object{"mp4": data(nil)}}, "reinstall.keep", "mp4 does not exist"},
 		"one known by its id": {false, nil, mounted(object{"volume": "local-lvm:vm-20000-disk-1", "storage": nil, "size_gib": nil}), "reinstall.keep", "mp0 cannot be in reinstall.keep while its volume is set"},
-		"a kept one smaller":  {false, nil, mounted(object{"size_gib": 0.5}), "mount_points.mp0.size_gib", "mp0 is larger than configured"},
+		"a kept one smaller":  {false, nil, mounted(object{"size_gib": 0.5}), "mount_points.mp0.size_gib", "mp0 cannot shrink"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
