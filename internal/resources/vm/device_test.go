@@ -197,7 +197,7 @@ func TestHardware(t *testing.T) {
 		d.apply(t, config(hardware))
 		d.has(t, hardwareKeys)
 		uuid := d.State.At(t, "smbios")["uuid"]
-		d.refused(t, config(block{"network": hardware["network"], "protection": true}), "The VM is protected")
+		d.refused(t, config(block{"network": hardware["network"], "protection": true}), "the VM is protected")
 
 		d.apply(t, config(block{"network": block{"net0": block{}}}))
 		d.has(t, map[string]string{
