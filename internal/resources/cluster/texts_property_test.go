@@ -142,7 +142,7 @@ func (s textSubject) restart(t *testing.T, lab *protocol.Lab, object *protocol.R
 func (r textRow) values(sampled bool) []any {
 	seed := fnv.New64()
 	fmt.Fprint(seed, r.name)
-	random := rand.New(rand.NewPCG(33, seed.Sum64())) //nolint:gosec // Seeded on purpose.
+	random := rand.New(rand.NewPCG(33, seed.Sum64()))
 	texts := slices.Clone(awkwardTexts)
 	for range 1 + *randomTexts {
 		text := ""
