@@ -58,11 +58,18 @@ func (d *vmDraft) checkVolumes(ctx context.Context, c *guests.Checker) {
 func (d *vmDraft) storageOfNew(slot string) string {
 	switch {
 	case !d.Creates():
-		return cmp.Or(d.Plan.Text("storage"), bootStorage(d.devicesAsConfig()), d.Defaults.Storage)
+		return cmp.Or(d.Plan.Text("storage"), d.plannedBootStorage(d.devicesAsConfig()), d.Defaults.Storage)
 	case d.storage() != "" || d.template == nil || isUnknown(d.Plan.Values["storage"]):
 		return d.storage()
 	}
-	return cmp.Or(d.template.Disks()[slot].Storage(), bootStorage(d.template))
+	return cmp.Or(d.template.Disks()[slot].Storage(), d.plannedBootStorage(d.template))
+}
+
+// plannedBootStorage is the boot disk's storage after its move, which comes before new volumes are created.
+func (d *vmDraft) plannedBootStorage(config *proxmox.GuestConfig) string {
+	boot, _ := config.BootDisk()
+	disk := settings.Entries(d.Config.Values["disks"])[boot]
+	return cmp.Or(settings.TextOf(settings.Fields(disk)["storage"]), bootStorage(config))
 }
 
 // devicesAsConfig is the VM's configuration as far as the state has it.

@@ -106,3 +106,13 @@ func TestBlankVM(t *testing.T) {
 	_, diagnostics = first.Successor(t, blank)
 	diagnostics.Errors().Says(t, "the new one would have no system")
 }
+
+// A new volume without a storage follows the boot disk to the storage that it is moved to.
+func TestFormatIsCheckedOnTheBootDisksNewStorage(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	moved := config(block{"disks": block{"scsi0": block{"storage": "local-lvm"}}, "efi_disk": block{"format": "qcow2"}})
+	d.refused(t, moved, "Storage local-lvm does not support the format qcow2")
+	d.apply(t, config(nil))
+	d.refused(t, moved, "Storage local-lvm does not support the format qcow2")
+}

@@ -146,7 +146,7 @@ func (d *vmDraft) planTemplate() {
 	case d.Creates():
 		d.Plan.Values["template"] = config
 	case settings.IsNull(config):
-	case d.Undecided(config) && !d.inPlace() && !(knowsTemplate(d.State) && expectsTemplate(d.Client)):
+	case d.Undecided(config) && !d.inPlace() && (!knowsTemplate(d.State) || !expectsTemplate(d.Client)):
 		d.warnUndecided(settings.At("template"), "template")
 	default:
 		d.Plan.Values["template"] = config

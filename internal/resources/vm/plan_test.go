@@ -249,10 +249,10 @@ func TestDraftRefuses(t *testing.T) {
 		"address and dhcp": {
 			config: o{"name": "web", "cloud_init": o{"interfaces": o{"net0": o{"ipv4": o{"address": "10.0.0.1/24", "method": "dhcp"}}}}}, want: "requires the static method",
 		},
-		"static without address": {config: o{"name": "web", "cloud_init": o{"interfaces": o{"net0": o{"ipv6": o{"method": "static"}}}}}, want: "No address"},
+		"static without address": {config: o{"name": "web", "cloud_init": o{"interfaces": o{"net0": o{"ipv6": o{"method": "static"}}}}}, want: "requires an address"},
 		"gateway alone":          {config: o{"name": "web", "cloud_init": o{"interfaces": o{"net0": o{"ipv4": o{"gateway": "10.0.0.1"}}}}}, want: "A gateway needs"},
 		"too long":               {config: o{"name": "web", "description": strings.Repeat("x", 8192)}, want: "Invalid description"},
-		"no agent to wait for":   {config: o{"name": "web", "wait_for": "agent"}, want: "no agent"},
+		"no agent to wait for":   {config: o{"name": "web", "wait_for": "agent"}, want: "Cannot wait for the guest agent"},
 		"the first NIC taken away": {
 			config: o{"name": "web"}, change: func(d *vmDraft) { d.Applied = paths("network", `network["net0"]`) }, want: "net0 cannot be removed",
 		},

@@ -284,6 +284,9 @@ func (r *Random) reconcile(config, before o) {
 			delete(device.(o), "pcie")
 		}
 	}
+	if efi, _ := config["efi_disk"].(o); efi["format"] != nil && efi["storage"] != "shared-nfs" {
+		efi["format"] = "raw" // It may be on LVM, which has no other.
+	}
 	for name, kept := range map[string][]string{"efi_disk": {"type", "pre_enrolled_keys"}, "tpm": {"version"}} {
 		device, _ := config[name].(o)
 		prior, existed := before[name].(o)

@@ -75,7 +75,7 @@ func TestVolumesAreCreatedAndDeletedInTasks(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	zfs := d.lab.DiskStorage("zfspool")
-	d.lab.Faults().SlowPool(zfs, true)
+	protocol.Must(t, d.lab.Faults().SlowPool(zfs, true))
 	d.apply(t, config(block{"storage": zfs, "disks": block{"scsi1": block{"size_gib": 1, "on_removal": "destroy"}}, "tpm": block{"version": "v2.0"}}))
 	d.apply(t, config(block{"storage": zfs, "tpm": block{"version": "v2.0"}}))
 	if n := d.lab.Faults().PoolTimeouts(zfs); n != 0 {
