@@ -21,7 +21,7 @@ var checked = tables.Table{
 
 		"boot.legacy": "the older form of `order`", "cpu.reported-model": "PVE takes it for custom models only", "smbios1.base64": "how the texts are written",
 		"efidisk0.ms-cert": "PVE notes there which certificates it has enrolled",
-		"efidisk0.size":    "PVE's own choice", "efidisk0.format": "PVE's own choice", "tpmstate0.size": "PVE's own choice", "tpmstate0.format": "PVE's own choice",
+		"efidisk0.size":    "PVE's own choice", "tpmstate0.size": "PVE's own choice", "tpmstate0.format": "PVE's own choice",
 
 		".import-from": "`import_from` of a disk says it", ".media": "`cdrom` says it",
 		".cyls": "the geometry of old disks, which PVE 9 has dropped", ".heads": "the geometry of old disks", ".secs": "the geometry of old disks", ".trans": "the geometry of old disks",
