@@ -215,7 +215,7 @@ const Reopened = "changing"
 func (s *settling) judge(config *proxmox.GuestConfig) (undecided bool, _ error) {
 	name := config.Name()
 	marker, marked := config.Marker()
-	if marked && marker.Creating && marker.Source != Reopened && name == s.name {
+	if marked && marker.Creating && !WasFinished(marker) && name == s.name {
 		return false, &UnfinishedError{Kind: config.Kind, VMID: config.VMID, Node: config.Node, Name: name, UID: marker.UID}
 	}
 	if marked && name == s.name {

@@ -31,9 +31,14 @@ type Swap struct {
 	Old []string
 	// Stopped is set where the VM was not running before.
 	Stopped bool
+	// Again is set where it follows an unfinished reinstall that had swapped its disks in.
+	Again bool
 }
 
-const swapPrefix = "reinstall:"
+const (
+	swapPrefix  = "reinstall:"
+	againSuffix = "-again"
+)
 
 // SwapOf reads the note from a VM's marker.
 func SwapOf(config *proxmox.GuestConfig) (swap Swap, inProgress bool) {
@@ -43,11 +48,24 @@ func SwapOf(config *proxmox.GuestConfig) (swap Swap, inProgress bool) {
 		return Swap{}, false
 	}
 	source, old, _ := strings.Cut(note, ":")
-	return Swap{Source: source, Old: codec.SplitAny(old, ","), Stopped: marker.Rests}, true
+	source, again := strings.CutSuffix(source, againSuffix)
+	return Swap{Source: source, Old: codec.SplitAny(old, ","), Stopped: marker.Rests, Again: again}, true
 }
 
 // Word is the note as the marker has it.
-func (s Swap) Word() string { return swapPrefix + s.Source + ":" + strings.Join(s.Old, ",") }
+func (s Swap) Word() string {
+	source := s.Source
+	if s.Again {
+		source += againSuffix
+	}
+	return swapPrefix + source + ":" + strings.Join(s.Old, ",")
+}
+
+// WasFinished reports whether a guest whose marker says "creating" was finished once, and is
+// being changed or reinstalled.
+func WasFinished(marker codec.Marker) bool {
+	return marker.Source == Reopened || strings.HasPrefix(marker.Source, swapPrefix)
+}
 
 // Marker is a VM's marker with the note.
 func (s Swap) Marker(guest proxmox.Guest) codec.Marker {
@@ -170,6 +188,7 @@ func staging(config *proxmox.GuestConfig, guest proxmox.Guest, fresh Swap, disks
 		swap = fresh
 	}
 	resumes := begun && swap.Source == fresh.Source
+	swap.Again = swap.Again || begun && !resumes && swap.Swapped(config)
 	update, spares, staged := proxmox.ConfigUpdate{Set: map[string]string{}}, SpareSlots(config), stagedDisks(config)
 	for _, slot := range slices.Sorted(maps.Keys(disks)) {
 		old := codec.VolumeIn(config.Get(slot))

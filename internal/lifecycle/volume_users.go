@@ -123,9 +123,7 @@ func otherUse(ctx context.Context, c *proxmox.Client, guest proxmox.Resource, vo
 			}
 		}
 	}
-	if config.Get("parent") == "" {
-		return user, nil
-	}
+	// A guest without a parent may have snapshots too, on a branch that it was rolled back from.
 	snapshots, err := c.Guests(kind).SnapshotsByVolume(ctx, guest.Node, guest.VMID)
 	user.Snapshots = snapshots[volid]
 	return user, err

@@ -10,6 +10,7 @@ import (
 
 	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
@@ -124,7 +125,8 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	r := &settings.Reader{Values: Wanted(config), Purpose: settings.Refreshing}
 	if f.Importing {
 		r.Purpose = settings.Importing
-		state.Values["provisioned"] = types.BoolValue(f.Look.Standing != proxmox.Unfinished)
+		_, reinstalling := lifecycle.SwapOf(config)
+		state.Values["provisioned"] = types.BoolValue(f.Look.Standing != proxmox.Unfinished || reinstalling)
 	}
 	f.findPool(ctx, state)
 	state.Put(r.Object(f.kind.Table, "", f.State.Object()))

@@ -45,7 +45,7 @@ func (d *vmDraft) checkProtected(stays bool) {
 	if d.Creates() || !settings.IsTrue(settings.Fields(d.Has)["protection"]) || !stays {
 		return
 	}
-	for _, slot := range removedDrives(d.Applied, d.Config) {
+	for _, slot := range removedDrives(d.Applied, d.Config, d.State) {
 		d.Diags.AddAttributeError(settings.At("protection"), slot+" cannot be removed: the VM is protected",
 			"PVE does not remove drives from a protected VM. Set protection to false, or keep the drive.")
 	}

@@ -108,7 +108,7 @@ func (d *vmDraft) checkFormat(ctx context.Context, c *guests.Checker, at path.Pa
 
 // keepsRunning reports whether the VM is running while the apply changes it.
 func (d *vmDraft) keepsRunning() bool {
-	stopsFirst := d.Plan.Text("power") == guests.PowerStopped && isUnknown(d.Plan.Values["status"]) || d.reinstalls.wanted && !d.Moves()
+	stopsFirst := d.Plan.Text("power") == guests.PowerStopped && isUnknown(d.Plan.Values["status"]) || d.reinstalls.wanted && !d.reinstalls.hasSwapped(d.Plan) && !d.Moves()
 	return d.State.Exists() && d.State.Text("status") != guests.PowerStopped && !stopsFirst
 }
 

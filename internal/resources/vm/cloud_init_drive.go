@@ -39,10 +39,13 @@ func drivePlaceIn(d settings.Document) drivePlace {
 	return drivePlace{settings.TextOf(cloudInit[driveSlotName]), settings.TextOf(cloudInit[driveStorageName])}
 }
 
+// drivePlaceOf finds a VM's drive, also one that is pending: Proxmox VE allows no second one then.
 func drivePlaceOf(config *proxmox.GuestConfig) drivePlace {
-	for slot, drive := range config.CDROMs() {
-		if drive.IsCloudInit() {
-			return drivePlace{slot, drive.Storage()}
+	for _, values := range []map[string]string{config.Current, config.Pending} {
+		for slot, value := range values {
+			if drive, err := codec.ParseDisk(value); proxmox.DiskSlots.Has(slot) && err == nil && drive.IsCloudInit() {
+				return drivePlace{slot, drive.Storage()}
+			}
 		}
 	}
 	return drivePlace{}
@@ -53,17 +56,17 @@ func (p drivePlace) differsFrom(held drivePlace) bool {
 	return p.slot != "" && p.slot != held.slot || p.storage != "" && p.storage != held.storage
 }
 
-// heldDrive is where the VM has its cloud-init drive.
-func (d *vmDraft) heldDrive() drivePlace {
-	slot := guests.CloudInitDrive(settings.Entries(d.State.Values["devices"]))
-	drive, _ := d.diskInState(slot)
-	return drivePlace{slot, drive.Storage()}
+// heldDrive is where a VM has its cloud-init drive, by its state.
+func heldDrive(state settings.Document) drivePlace {
+	devices := settings.Entries(state.Values["devices"])
+	slot := guests.CloudInitDrive(devices)
+	return drivePlace{slot, codec.Disk{Volume: codec.VolumeIn(settings.TextOf(devices[slot]))}.Storage()}
 }
 
 // movesCloudInitDrive reports whether the drive of an existing VM is recreated elsewhere.
-func (d *vmDraft) movesCloudInitDrive() bool {
-	held := d.heldDrive()
-	return held.slot != "" && drivePlaceIn(d.Config).differsFrom(held)
+func movesCloudInitDrive(config, state settings.Document) bool {
+	held := heldDrive(state)
+	return held.slot != "" && drivePlaceIn(config).differsFrom(held)
 }
 
 // checkCloudInitDrive rejects a slot that is taken, and a move while the VM runs: PVE allows one such
@@ -78,9 +81,9 @@ func (d *vmDraft) checkCloudInitDrive() {
 		return
 	}
 	d.checkDriveSlot(d.Device(slot))
-	if d.movesCloudInitDrive() && d.keepsRunning() {
+	if movesCloudInitDrive(d.Config, d.State) && d.keepsRunning() {
 		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot move the cloud-init drive while VM %d is running", d.State.Integer("vmid")),
-			fmt.Sprintf(`It is %s on storage %s. Set power = "stopped" for this apply, or configure that slot and storage.`, d.heldDrive().slot, d.heldDrive().storage))
+			fmt.Sprintf(`It is %s on storage %s. Set power = "stopped" for this apply, or configure that slot and storage.`, heldDrive(d.State).slot, heldDrive(d.State).storage))
 	}
 }
 
@@ -152,7 +155,7 @@ var imageKey = regexp.MustCompile(`^(ci[a-z]+|sshkeys|nameserver|searchdomain|ip
 // outdatesImage reports whether an update changes something of what is in the
 // image of a guest's cloud-init drive: of network devices that is the address.
 func outdatesImage(config *proxmox.GuestConfig, update proxmox.ConfigUpdate) bool {
-	if drivePlaceOf(config).slot == "" {
+	if config.Get(drivePlaceOf(config).slot) == "" {
 		return false // PVE makes one when it adds the drive.
 	}
 	return slices.ContainsFunc(append(slices.Collect(maps.Keys(update.Set)), update.Delete...), func(key string) bool {

@@ -116,3 +116,30 @@ func TestFormatIsCheckedOnTheBootDisksNewStorage(t *testing.T) {
 	d.apply(t, config(nil))
 	d.refused(t, moved, "Storage local-lvm does not support the format qcow2")
 }
+
+func TestPendingCloudInitDrive(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	running := fresh(block{"power": "running", "disks": block{"scsi0": block{"storage": "shared-nfs", "import_from": cloudImage}}})
+	d.apply(t, running)
+	for _, user := range []string{"one", "two"} {
+		with := merged(running, block{"cloud_init": block{"user": user, "drive_slot": "ide2"}})
+		if errors := d.Apply(t, with).Errors(); len(errors) != 0 {
+			t.Fatal(errors)
+		}
+		d.WantEmpty(t, with)
+	}
+	d.wantCloudInitDrive(t, "ide2", "shared-nfs")
+}
+
+func TestCloudInitDriveOfAProtectedVM(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	at := func(slot string, protected bool) block {
+		return config(block{"storage": "local-lvm", "protection": protected, "cloud_init": block{"drive_slot": slot}})
+	}
+	d.apply(t, at("ide2", true))
+	d.refused(t, at("scsi1", true), "ide2", "protected")
+	d.apply(t, at("scsi1", false))
+	d.wantCloudInitDrive(t, "scsi1", "local-lvm")
+}

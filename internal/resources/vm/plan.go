@@ -86,7 +86,7 @@ func (d *vmDraft) fill(ctx context.Context) {
 	d.planImports()
 	d.planReinstall(ctx)
 	d.PlanReported(ctx)
-	if d.movesCloudInitDrive() {
+	if movesCloudInitDrive(d.Config, d.State) {
 		d.Plan.SetUnknown("devices")
 	}
 	d.planBootOrder()
@@ -218,7 +218,7 @@ func (d *vmDraft) storages() map[string]path.Path {
 			wanted[own] = settings.At("storage")
 		}
 	})
-	if place := drivePlaceIn(d.Config); place.storage != "" && place.storage != d.heldDrive().storage {
+	if place := drivePlaceIn(d.Config); place.storage != "" && place.storage != heldDrive(d.State).storage {
 		wanted[place.storage] = settings.At(cloudInitGroup.Name).AtName(driveStorageName)
 	}
 	return wanted

@@ -11,6 +11,7 @@ import (
 	"strconv"
 
 	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/framework/guests"
 	"terraform-provider-proxmox/internal/framework/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -38,7 +39,7 @@ func (a *vmApply) reinstall(ctx context.Context) error {
 	if err := a.configure(ctx); err != nil {
 		return err
 	}
-	if err := a.StartAfterSwap(ctx, swap); err != nil {
+	if err := a.boot(ctx, swap); err != nil {
 		return err
 	}
 	if err := a.wait(ctx); err != nil {
@@ -51,6 +52,17 @@ func (a *vmApply) reinstall(ctx context.Context) error {
 	}
 	framework.DropPrivate(ctx, a.Private, privateReinstall, a.Diags)
 	return nil
+}
+
+// boot starts the VM with its new disks. One that an earlier run has started takes the changes as
+// in any update, and is waited for again.
+func (a *vmApply) boot(ctx context.Context, swap lifecycle.Swap) error {
+	if a.Status() == guests.PowerStopped {
+		return a.StartAfterSwap(ctx, swap)
+	}
+	err := a.bringUp(ctx)
+	a.Started = true
+	return err
 }
 
 // stage creates the new disks, after it has discarded those of a reinstall that was given up.

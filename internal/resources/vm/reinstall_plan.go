@@ -65,13 +65,15 @@ type reinstallNote struct {
 	Source string `json:"source"`
 	// Swapped is set once the VM has the new disks.
 	Swapped bool `json:"swapped,omitempty"`
+	// Again is set where it has those of another unfinished reinstall before that.
+	Again bool `json:"again,omitempty"`
 }
 
 // noteReinstall keeps that for the plan, which does not read the VM again.
 func noteReinstall(ctx context.Context, f *guests.Refresh) {
 	swap, inProgress := lifecycle.SwapOf(f.Look.Config)
 	if inProgress || lifecycle.HasStaged(f.Look.Config) {
-		framework.SetPrivate(ctx, f.Private, privateReinstall, reinstallNote{swap.Source, swap.Swapped(f.Look.Config)}, f.Diags)
+		framework.SetPrivate(ctx, f.Private, privateReinstall, reinstallNote{swap.Source, swap.Swapped(f.Look.Config), swap.Again}, f.Diags)
 	} else {
 		framework.DropPrivate(ctx, f.Private, privateReinstall, f.Diags)
 	}
@@ -116,7 +118,12 @@ func (r *reinstalls) decide(config, plan, state settings.Document) {
 		}
 	}
 	// The disks of a reinstall that was killed after its swap are not what the state says.
-	r.wanted = r.wanted || r.note.Swapped && r.note.Source != reinstallSource(plan)
+	r.wanted = r.wanted || r.note.Swapped && !r.hasSwapped(plan) || r.note.Again && !r.note.Swapped
+}
+
+// hasSwapped reports whether an earlier run has given the VM the disks that are planned.
+func (r *reinstalls) hasSwapped(plan settings.Document) bool {
+	return r.note.Swapped && r.note.Source == reinstallSource(plan)
 }
 
 // inPlace reports whether another template or image reinstalls the VM, and does not replace it.
@@ -137,9 +144,10 @@ func (d *vmDraft) planReinstall(ctx context.Context) {
 	switch {
 	case !d.Rebuilds:
 		return
-	case !r.wanted && !r.possible, r.note.Swapped && r.note.Source == reinstallSource(d.Plan) && !r.possible:
+	case !r.wanted && !r.possible, r.hasSwapped(d.Plan) && !r.possible:
 		d.Diags.AddAttributeWarning(here, fmt.Sprintf("An unfinished reinstall of VM %d is cleaned up", vmid),
-			"The disks in use stay as they are. The apply deletes those that the reinstall has left over, and starts the VM if it was running before.")
+			"The disks in use stay as they are. The apply deletes those that the reinstall has left over, and starts the VM if it was running before. "+
+				`With reboot = "auto" it restarts a running VM for pending changes.`)
 		if !r.wanted {
 			return
 		}
@@ -163,7 +171,7 @@ func (d *vmDraft) planReinstall(ctx context.Context) {
 	if !r.possible && d.sourcesKnown {
 		d.Plan.Values[reinstallationName] = types.MapValueMust(types.StringType, effects)
 	}
-	if !r.note.Swapped || r.note.Source != reinstallSource(d.Plan) {
+	if !r.hasSwapped(d.Plan) {
 		d.Diags.AddAttributeWarning(here, fmt.Sprintf("VM %d %s reinstalled", vmid, verb),
 			"The new disks are created first; a running VM is then shut down, and started with them. The data on replaced disks is deleted:\n\n"+strings.Join(lines, "\n"))
 	}
@@ -248,7 +256,9 @@ func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
 		}
 	}
 	d.checkNewDisks(ctx, c, reject)
-	if d.vm.Get("parent") == "" {
+	// A VM that was rolled back may have snapshots and no parent. Only a plan with a refresh spends a
+	// call on that, and not the one that the apply repeats.
+	if _, refreshed := d.Client.View.Seen(proxmox.KindVM, d.vm.Node, d.vm.VMID); !refreshed && d.vm.Get("parent") == "" {
 		return
 	}
 	snapshots, err := c.Client.VMs.Snapshots(ctx, d.vm.Node, d.vm.VMID)

@@ -224,3 +224,57 @@ func TestReinstallWhoseCopyFails(t *testing.T) {
 	d.WantEmpty(t, reinstallable(9000, "1", nil))
 	d.State.Want(t, block{"status": "running"})
 }
+
+// failReinstall ends a reinstall at a call, and refreshes.
+func (d *device) failReinstall(t *testing.T, config block, method, path string) {
+	t.Helper()
+	fix := d.lab.Spoil(t, pvelab.Fault{Method: method, Path: "/nodes/pve1/qemu/20000" + path, Status: http.StatusBadRequest, Text: "injected"})
+	d.Apply(t, config).Errors().Says(t, "injected")
+	fix()
+	d.Refresh(t)
+}
+
+func TestReinstallGivenUpTwiceReturnsToItsSource(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	d.apply(t, reinstallable(9000, "1", nil))
+	d.failReinstall(t, reinstallable(9001, "1", nil), http.MethodPost, "/status/start")
+	d.failReinstall(t, reinstallable(9001, "2", nil), http.MethodPut, "/config")
+	before := d.real(t)
+	d.Apply(t, reinstallable(9000, "1", nil)).Single(t, "VM 20000 is reinstalled", "base-9000")
+	if after := d.real(t); after["scsi0"] == before["scsi0"] || len(d.volumesOfVM(t, "local-lvm")) != 4 {
+		t.Errorf("the VM is %v with the volumes %v", after, d.volumesOfVM(t, "local-lvm"))
+	}
+	d.WantEmpty(t, reinstallable(9000, "1", nil))
+}
+
+func TestResumedReinstallUpdatesARunningVM(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	d.apply(t, reinstallable(9000, "1", nil))
+	d.failReinstall(t, reinstallable(9000, "2", nil), http.MethodPost, "/status/start")
+	protocol.Must(t, d.lab.Hand.Power(t.Context(), 20000, "start"))
+	d.lab.NextRun(t)
+	d.Refresh(t)
+
+	namesake := d.lab.Manage(t, "proxmox_vm")
+	corrected := reinstallable(9000, "2", block{"cpu": block{"cores": 3}, "reboot": "auto"})
+	if errors := append(namesake.Apply(t, config(block{"vmid": 20001})), d.Apply(t, corrected)...).Errors(); len(errors) != 0 {
+		t.Fatal(errors)
+	}
+	d.WantEmpty(t, corrected)
+	d.State.Want(t, block{"reboot_required": []any{}, "status": "running"})
+}
+
+func TestReinstallSeesSnapshotsWithoutAParent(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	d.apply(t, reinstallable(9000, "1", block{"power": "stopped"}))
+	d.snapshot(t, "first")
+	d.snapshot(t, "second")
+	protocol.Must(t, d.lab.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/qemu/20000/snapshot/first/rollback", nil))
+	protocol.Must(t, d.lab.Hand.Task(t.Context(), http.MethodDelete, "/nodes/pve1/qemu/20000/snapshot/first", nil))
+	d.Refresh(t)
+	d.has(t, map[string]string{"parent": ""})
+	d.refused(t, reinstallable(9000, "2", block{"power": "stopped"}), "it has snapshots", "second")
+}

@@ -52,16 +52,19 @@ func (a *vmApply) change(ctx context.Context) error {
 	if err := a.configure(ctx); err != nil {
 		return err
 	}
-	restarted, err := a.BringUp(ctx)
-	if err != nil {
+	if err := a.bringUp(ctx); err != nil {
 		return err
 	}
-	if !restarted {
-		if err := a.regenerateImage(ctx); err != nil {
-			return err
-		}
-	}
 	return a.wait(ctx)
+}
+
+// bringUp brings a changed VM to its power, and regenerates its cloud-init drive unless it restarts.
+func (a *vmApply) bringUp(ctx context.Context) error {
+	restarted, err := a.BringUp(ctx)
+	if err != nil || restarted {
+		return err
+	}
+	return a.regenerateImage(ctx)
 }
 
 // wait waits for what wait_for names, in a guest that was started.

@@ -43,7 +43,7 @@ func says(attribute string, words ...string) func(map[string]attr.Value) bool {
 // one through which PVE passes what is configured in cloud_init; a migration.
 func (d *vmDraft) uses() []framework.Use {
 	var uses []framework.Use
-	if drive, seen := d.cloudInitDrive(); seen && drive == "" && !settings.IsNull(d.Config.Values[cloudInitGroup.Name]) || d.movesCloudInitDrive() {
+	if drive, seen := d.cloudInitDrive(); seen && drive == "" && !settings.IsNull(d.Config.Values[cloudInitGroup.Name]) || movesCloudInitDrive(d.Config, d.State) {
 		uses = append(uses, framework.Use{Capability: "vm.cloud-init", Action: "add a cloud-init drive"})
 	}
 	if image := settings.Fields(d.Plan.Values["seed"])["volume_id"]; image != nil && image.IsUnknown() {

@@ -141,13 +141,17 @@ func (a *vmApply) liftsProtection() bool {
 	if !settings.IsTrue(a.State.Values["protection"]) || settings.IsTrue(a.Plan.Values["protection"]) {
 		return false
 	}
-	return len(removedDrives(a.Applied, a.Config)) > 0
+	return len(removedDrives(a.Applied, a.Config, a.State)) > 0
 }
 
 // removedDrives are the removed volumes and CD-ROM drives: PVE keeps both where
 // a VM is protected.
-func removedDrives(applied settings.Applied, config settings.Document) []string {
-	return append(removedVolumes(applied, config), guests.Removed(cdromGroup.Name, applied, config)...)
+func removedDrives(applied settings.Applied, config, state settings.Document) []string {
+	slots := append(removedVolumes(applied, config), guests.Removed(cdromGroup.Name, applied, config)...)
+	if movesCloudInitDrive(config, state) {
+		slots = append(slots, heldDrive(state).slot)
+	}
+	return slots
 }
 
 // removedVolumes are the slots of volumes that were applied and are no longer
