@@ -103,8 +103,8 @@ func TestCommandRefuses(t *testing.T) {
 		"shut a paused down":      {VerbShutdown, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), now("paused")), "cannot respond"},
 		"start a template":        {VerbStart, false, true, pvetest.Found(template), "is a template, which never runs"},
 		"pause a stranger":        {VerbPause, true, true, nil, "only be started, stopped and shut down"},
-		"resume a stranger":       {VerbResume, true, true, nil, "nothing else"},
-		"reboot a stranger":       {VerbReboot, true, true, nil, "nothing else"},
+		"resume a stranger":       {VerbResume, true, true, nil, "only be started, stopped and shut down"},
+		"reboot a stranger":       {VerbReboot, true, true, nil, "only be started, stopped and shut down"},
 		"start a paused stranger": {VerbStart, true, false, pvetest.Steps(pvetest.Found(pvetest.ForeignHere), now("paused")), "is paused, and an unmanaged VM is never resumed"},
 	}
 	for name, test := range tests {
@@ -116,7 +116,7 @@ func TestCommandRefuses(t *testing.T) {
 			if !errors.As(err, &unfit) || unfit.Never != test.never || unfit.Command != string(test.verb) || !strings.Contains(unfit.Reason, test.says) {
 				t.Fatalf("got %v, want a refusal that says %q", err, test.says)
 			}
-			if when := map[bool]string{true: "never", false: "not yet"}[test.never]; !strings.Contains(err.Error(), when) {
+			if when := map[bool]string{true: "not possible for this guest", false: "not possible in this state"}[test.never]; !strings.Contains(err.Error(), when) {
 				t.Errorf("%q does not say %q", err, when)
 			}
 		})

@@ -51,7 +51,7 @@ func TestReinstallRefused(t *testing.T) {
 			},
 			is: func(err error) bool { return errors.Is(err, ErrProtected) },
 		},
-		"what is to be kept is not there": {keep: []string{"mp0", "mp7"}, says: "mp7 is to be kept, but neither"},
+		"what is to be kept is not there": {keep: []string{"mp0", "mp7"}, says: "mp7 is in reinstall.keep, but neither"},
 		"it is gone": {
 			setup: func(t *testing.T, c *proxmox.Client, guest proxmox.Guest) {
 				t.Helper()
