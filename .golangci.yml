@@ -65,7 +65,7 @@ linters:
             - pkg: github.com/hashicorp
               desc: what is done with the client knows no Terraform
             - pkg: terraform-provider-proxmox
-              desc: arrows go framework, lifecycle and fencing, privileges, proxmox
+              desc: arrows go engine, tfbase, lifecycle and fencing, privileges, proxmox
         seeds-know-nothing-else:
           list-mode: lax
           files: ["**/internal/seed/**", "!$test"]
@@ -86,18 +86,18 @@ linters:
               desc: the lab knows no Terraform
             - pkg: terraform-provider-proxmox
               desc: a misunderstanding shared with the client would hide a bug
-        framework:
+        shared-by-resources:
           list-mode: lax
-          files: ["**/internal/framework/**", "!$test"]
+          files: ["**/internal/tfbase/**", "**/internal/engine/**", "**/internal/server/**", "**/internal/seedconfig/**", "**/internal/fenceconfig/**", "**/internal/storagefiles/**", "!$test"]
           deny:
             - pkg: terraform-provider-proxmox/internal/provider
-              desc: arrows go provider, resources, framework, proxmox
+              desc: arrows go provider, resources, engine, tfbase, proxmox
             - pkg: terraform-provider-proxmox/internal/resources
-              desc: arrows go provider, resources, framework, proxmox
+              desc: arrows go provider, resources, engine, tfbase, proxmox
             - pkg: terraform-provider-proxmox/internal/datasources
-              desc: arrows go provider, datasources, framework, proxmox
+              desc: arrows go provider, datasources, engine, tfbase, proxmox
             - pkg: terraform-provider-proxmox/internal/actions
-              desc: arrows go provider, actions, framework, proxmox
+              desc: arrows go provider, actions, engine, tfbase, proxmox
             - pkg: terraform-provider-proxmox/pvelab
               desc: the lab is for tests
         resources:
@@ -105,7 +105,7 @@ linters:
           files: ["**/internal/resources/**", "**/internal/datasources/**", "**/internal/actions/**", "!$test"]
           deny:
             - pkg: terraform-provider-proxmox/internal/provider
-              desc: arrows go provider, resources, framework, proxmox
+              desc: arrows go provider, resources, engine, tfbase, proxmox
             - pkg: terraform-provider-proxmox/pvelab
               desc: the lab is for tests
         everywhere:

@@ -102,7 +102,7 @@ lifecycle-test: build ## The same, then create, change and destroy a VM there, a
 
 .PHONY: race
 race: ## Run the unit tests of all that works concurrently under the race detector (needs cgo)
-	TF_ACC= go test -race -short -timeout $(TIMEOUT) $(TESTFLAGS) ./pvelab/... $(addprefix ./internal/,proxmox/... lifecycle fencing framework/... actions/...)
+	TF_ACC= go test -race -short -timeout $(TIMEOUT) $(TESTFLAGS) ./pvelab/... $(addprefix ./internal/,proxmox/... lifecycle fencing tfbase/... engine/... server/... seedconfig actions/...)
 
 .PHONY: lint
 lint: ## Check style and the import arrows

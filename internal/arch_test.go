@@ -31,31 +31,36 @@ const (
 // programs beside it. What may import the client may import codec and apierrors, but not
 // wire: its calls know no ownership. All but the lab may import textfile.
 var arrows = map[string][]string{
-	"main":        {"provider", "statefile"},
-	"cmd":         {"pvelab"},
-	"chaos":       {"acctest", "pvelab"},
-	"provider":    {"resources", "datasources", "actions", "framework", "lifecycle", "fencing", "privileges", "proxmox"},
-	"resources":   {"framework", "lifecycle", "fencing", "privileges", "proxmox", "seed"},
-	"datasources": {"framework", "lifecycle", "fencing", "privileges", "proxmox"},
-	"actions":     {"framework", "lifecycle", "fencing", "privileges", "proxmox"},
-	"framework":   {"lifecycle", "fencing", "privileges", "proxmox", "seed"},
-	"lifecycle":   {"privileges", "proxmox"},
-	"fencing":     {"privileges", "proxmox"},
-	"privileges":  {"proxmox"},
-	"proxmox":     {"wire"},
-	"wire":        {"apierrors", "codec"},
-	"apierrors":   {"codec"},
-	"codec":       {},
-	"pvetest":     {"acctest", "pvelab"},
-	"seed":        {},
-	"statefile":   {},
-	"releases":    {},
-	"textfile":    {},
-	"pvelab":      {},
-	"acctest":     {"provider", "framework", "privileges", "proxmox", "pvelab"},
-	"bench":       {"acctest", "pvelab", "lifecycle", "proxmox"},
-	"live":        {"acctest", "pvelab"},
-	"docgen":      {"provider", "resources", "framework", "privileges", "proxmox"},
+	"main":         {"provider", "statefile"},
+	"cmd":          {"pvelab"},
+	"chaos":        {"acctest", "pvelab"},
+	"provider":     {"resources", "datasources", "actions", "server", "engine", "tfbase", "lifecycle", "fencing", "privileges", "proxmox"},
+	"resources":    {"seedconfig", "fenceconfig", "storagefiles", "engine", "tfbase", "lifecycle", "fencing", "privileges", "proxmox", "seed"},
+	"datasources":  {"engine", "tfbase", "lifecycle", "fencing", "privileges", "proxmox"},
+	"actions":      {"fenceconfig", "tfbase", "lifecycle", "fencing", "privileges", "proxmox"},
+	"server":       {},
+	"seedconfig":   {"engine", "tfbase", "privileges", "proxmox", "seed"},
+	"fenceconfig":  {"tfbase", "fencing", "privileges", "proxmox"},
+	"storagefiles": {"tfbase", "proxmox"},
+	"engine":       {"tfbase", "lifecycle", "privileges", "proxmox"},
+	"tfbase":       {"lifecycle", "fencing", "privileges", "proxmox"},
+	"lifecycle":    {"privileges", "proxmox"},
+	"fencing":      {"privileges", "proxmox"},
+	"privileges":   {"proxmox"},
+	"proxmox":      {"wire"},
+	"wire":         {"apierrors", "codec"},
+	"apierrors":    {"codec"},
+	"codec":        {},
+	"pvetest":      {"acctest", "pvelab"},
+	"seed":         {},
+	"statefile":    {},
+	"releases":     {},
+	"textfile":     {},
+	"pvelab":       {},
+	"acctest":      {"provider", "server", "engine", "tfbase", "privileges", "proxmox", "pvelab"},
+	"bench":        {"acctest", "pvelab", "lifecycle", "proxmox"},
+	"live":         {"acctest", "pvelab"},
+	"docgen":       {"provider", "resources", "fenceconfig", "engine", "tfbase", "privileges", "proxmox"},
 }
 
 // withoutTerraform are the layers that know no Terraform.
@@ -108,7 +113,7 @@ func checkImport(t *testing.T, file, layer, imported string, allowed []string) {
 		t.Errorf("%s imports %s: %s may import only %v", file, imported, layer, allowed)
 	}
 	if layer == "resources" && target == layer && kindOf(inside) != kindOf(path.Dir(file)) {
-		t.Errorf("%s imports %s: what kinds share belongs to framework", file, imported)
+		t.Errorf("%s imports %s: what kinds share belongs in engine or tfbase", file, imported)
 	}
 }
 

@@ -9,7 +9,7 @@ set -eu
 module=$(go list -m)
 profiles=bin/cover
 client="./internal/proxmox ./internal/proxmox/wire ./internal/proxmox/apierrors ./internal/proxmox/codec ./internal/lifecycle ./internal/fencing ./internal/privileges"
-kinds="./internal/framework/... ./internal/resources/... ./internal/datasources/... ./internal/actions/..."
+kinds="./internal/tfbase/... ./internal/engine/... ./internal/server/... ./internal/seedconfig/... ./internal/fenceconfig/... ./internal/storagefiles/... ./internal/resources/... ./internal/datasources/... ./internal/actions/..."
 
 # run NAME COVERED TESTS...
 run() {

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
-	"terraform-provider-proxmox/internal/framework/objects"
+	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/resources/cluster"
 )
 

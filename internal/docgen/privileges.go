@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"terraform-provider-proxmox/internal/framework/objects"
+	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/resources/cluster"
 )

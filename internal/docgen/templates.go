@@ -10,8 +10,8 @@ import (
 
 	tfjson "github.com/hashicorp/terraform-json"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/fences"
+	"terraform-provider-proxmox/internal/fenceconfig"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // Placeholders in a page's template for what is generated.
@@ -115,15 +115,15 @@ func (p page) limits(folder string) string {
 	case folder == "resources":
 		return head + "The defaults are " + defaults() + ". Override them with `timeouts` on the resource, or on the provider for all resources.\n"
 	case folder == "actions":
-		return head + fmt.Sprintf("Set with `timeout`, which defaults to `%s`. The provider's `timeouts` do not apply.\n", fences.DefaultTimeout)
+		return head + fmt.Sprintf("Set with `timeout`, which defaults to `%s`. The provider's `timeouts` do not apply.\n", fenceconfig.DefaultTimeout)
 	default:
-		return head + fmt.Sprintf("Set with the provider's `timeouts.read`, which defaults to `%s`.\n", short(framework.DefaultTimeouts().Read))
+		return head + fmt.Sprintf("Set with the provider's `timeouts.read`, which defaults to `%s`.\n", short(tfbase.DefaultTimeouts().Read))
 	}
 }
 
 // defaults are the timeouts of resources.
 func defaults() string {
-	t := framework.DefaultTimeouts()
+	t := tfbase.DefaultTimeouts()
 	return fmt.Sprintf("`%s` for `create`, `%s` for `read`, `%s` for `update` and `%s` for `delete`", short(t.Create), short(t.Read), short(t.Update), short(t.Delete))
 }
 

@@ -11,10 +11,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/textfile"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // options turns the settings into the client's options. What is wrong in
@@ -190,8 +191,8 @@ func (s *setting) limit(diags *diag.Diagnostics) int {
 	return number
 }
 
-func (s *settings) defaults() framework.Defaults {
-	return framework.Defaults{
+func (s *settings) defaults() tfbase.Defaults {
+	return tfbase.Defaults{
 		Node:    s.node.value,
 		Storage: s.storage.value,
 		Bridge:  s.bridge.value,
@@ -213,8 +214,8 @@ func (s *settings) fenceScope() proxmox.FenceScope {
 
 // timeouts replaces the defaults that the provider block or the environment
 // overrides.
-func (s *settings) timeouts(diags *diag.Diagnostics) framework.Timeouts {
-	timeouts := framework.DefaultTimeouts()
+func (s *settings) timeouts(diags *diag.Diagnostics) tfbase.Timeouts {
+	timeouts := tfbase.DefaultTimeouts()
 	for given, into := range map[*setting]*time.Duration{
 		s.create: &timeouts.Create, s.read: &timeouts.Read, s.update: &timeouts.Update, s.remove: &timeouts.Delete,
 	} {
@@ -237,12 +238,12 @@ func (s *settings) addErrors(err error, diags *diag.Diagnostics) {
 	for _, single := range split(err) {
 		var option *proxmox.OptionError
 		if !errors.As(single, &option) {
-			framework.AddError(diags, "configure the provider", single)
+			explain.AddError(diags, "configure the provider", single)
 			continue
 		}
 		from := s.byField(option.Field)
 		if from == nil {
-			framework.AddError(diags, "configure the provider", single)
+			explain.AddError(diags, "configure the provider", single)
 			continue
 		}
 		if !from.given() && from != s.headers && s.renames != "" && !from.wrong {

@@ -16,10 +16,12 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/moves"
-	"terraform-provider-proxmox/internal/framework/packed"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/server/moves"
+	"terraform-provider-proxmox/internal/server/packed"
+	"terraform-provider-proxmox/internal/server/printable"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // Address is the provider's source address: the one place that names its
@@ -60,7 +62,7 @@ func ServeAsPlugin(ctx context.Context, version string) tfprotov6.ProviderServer
 }
 
 func serve(ctx context.Context, p provider.Provider) tfprotov6.ProviderServer {
-	return &server{Server: moves.Serve(ctx, packed.Serve(ctx, p))}
+	return &server{Server: printable.Wrap(moves.Serve(ctx, packed.Serve(ctx, p)))}
 }
 
 // Metadata names the provider: the prefix of its types.
@@ -73,7 +75,7 @@ func (p *proxmoxProvider) Metadata(_ context.Context, _ provider.MetadataRequest
 // and not by each resource. A node that does not answer shows with the first thing that
 // is asked.
 func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureRequest, resp *provider.ConfigureResponse) {
-	data := &framework.ProviderData{}
+	data := &tfbase.ProviderData{}
 	resp.ResourceData = data
 	resp.DataSourceData = data
 	resp.ActionData = data
@@ -96,7 +98,7 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	settings := newSettings(config, p.env)
 	options := settings.options(&resp.Diagnostics)
 	options.UserAgent = fmt.Sprintf("terraform-provider-proxmox/%s Terraform/%s", p.version, req.TerraformVersion)
-	options.Log = framework.Log
+	options.Log = tfbase.Log
 	options.Clock, options.Aliases = p.clock, p.aliases
 
 	client, err := proxmox.New(options)
@@ -109,7 +111,7 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	warnReadable("client_key_file", options.ClientKeyFile, &resp.Diagnostics)
 	warnReadable("password_file", options.PasswordFile, &resp.Diagnostics)
 	if err := client.CheckSignIn(ctx); err != nil {
-		framework.AddError(&resp.Diagnostics, "log in to Proxmox VE", err)
+		explain.AddError(&resp.Diagnostics, "log in to Proxmox VE", err)
 		return
 	}
 	data.Client = client
@@ -117,7 +119,7 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	data.Defaults = settings.defaults()
 	data.Defaults.ReportInherited = settings.reportInherited.readBool(&resp.Diagnostics)
 	data.Timeouts = settings.timeouts(&resp.Diagnostics)
-	data.Templates = &framework.ProviderData{
+	data.Templates = &tfbase.ProviderData{
 		Client: client.Templates(), VMIDRange: options.TemplateRange, Defaults: data.Defaults, Timeouts: data.Timeouts, OfTemplates: true,
 	}
 }

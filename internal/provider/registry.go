@@ -21,7 +21,6 @@ import (
 	"terraform-provider-proxmox/internal/datasources/replication"
 	"terraform-provider-proxmox/internal/datasources/storage"
 	"terraform-provider-proxmox/internal/datasources/template"
-	"terraform-provider-proxmox/internal/framework/packed"
 	"terraform-provider-proxmox/internal/resources/cluster"
 	"terraform-provider-proxmox/internal/resources/connection"
 	"terraform-provider-proxmox/internal/resources/container"
@@ -34,6 +33,7 @@ import (
 	"terraform-provider-proxmox/internal/resources/ticket"
 	"terraform-provider-proxmox/internal/resources/vm"
 	"terraform-provider-proxmox/internal/resources/volume"
+	"terraform-provider-proxmox/internal/server/packed"
 )
 
 // Resources lists the constructors of the resources, and of the packed variants of

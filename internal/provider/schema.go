@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // Schema describes the provider block. Every attribute is optional: what it
@@ -144,16 +144,16 @@ func rangeAttribute(description string) schema.Attribute {
 		Optional: true, MarkdownDescription: description,
 		Attributes: map[string]schema.Attribute{
 			"first": schema.Int64Attribute{
-				Required: true, Validators: []validator.Int64{framework.VMID()},
+				Required: true, Validators: []validator.Int64{validators.VMID()},
 				MarkdownDescription: "The lowest VMID.",
 			},
 			"last": schema.Int64Attribute{
-				Required: true, Validators: []validator.Int64{framework.VMID()},
+				Required: true, Validators: []validator.Int64{validators.VMID()},
 				MarkdownDescription: "The highest VMID.",
 			},
 			"except": schema.SetAttribute{
 				Optional: true, ElementType: types.Int64Type,
-				Validators: []validator.Set{setvalidator.NoNullValues(), setvalidator.ValueInt64sAre(framework.VMID())},
+				Validators: []validator.Set{setvalidator.NoNullValues(), setvalidator.ValueInt64sAre(validators.VMID())},
 				MarkdownDescription: "IDs between `first` and `last` that are outside the range, such as templates and unmanaged guests. " +
 					"They are never allocated, adopted, listed or changed. In the environment variable: `100-9199 except 9000,9001`.",
 			},
@@ -167,11 +167,11 @@ func defaultsAttribute() schema.Attribute {
 		MarkdownDescription: "Default node, storage, bridge and pool, for resources that do not set their own.",
 		Attributes: map[string]schema.Attribute{
 			"node": schema.StringAttribute{
-				Optional: true, Validators: []validator.String{framework.NodeName()},
+				Optional: true, Validators: []validator.String{validators.NodeName()},
 				MarkdownDescription: "The default node for new guests. Environment: `PROXMOX_NODE`.",
 			},
 			"storage": schema.StringAttribute{
-				Optional: true, Validators: []validator.String{framework.StorageName()},
+				Optional: true, Validators: []validator.String{validators.StorageName()},
 				MarkdownDescription: "The default storage for new disks. Environment: `PROXMOX_STORAGE`.",
 			},
 			"bridge": schema.StringAttribute{
@@ -179,7 +179,7 @@ func defaultsAttribute() schema.Attribute {
 				MarkdownDescription: "The default bridge for new network devices. A clone's devices keep the template's bridge, unless they set one. Environment: `PROXMOX_BRIDGE`.",
 			},
 			"pool": schema.StringAttribute{
-				Optional: true, Validators: []validator.String{framework.PoolName()},
+				Optional: true, Validators: []validator.String{validators.PoolName()},
 				MarkdownDescription: "The default resource pool for guests. Environment: `PROXMOX_POOL`.",
 			},
 		},
@@ -211,7 +211,7 @@ func limitsAttribute() schema.Attribute {
 func timeoutsAttribute() schema.Attribute {
 	timeout := func(what string) schema.Attribute {
 		return schema.StringAttribute{
-			Optional: true, Validators: []validator.String{framework.Duration()},
+			Optional: true, Validators: []validator.String{validators.Duration()},
 			MarkdownDescription: what,
 		}
 	}
@@ -235,12 +235,12 @@ func fenceScopeAttribute() schema.Attribute {
 		Attributes: map[string]schema.Attribute{
 			"vmids": schema.ListAttribute{
 				Optional: true, ElementType: types.Int64Type,
-				Validators:          []validator.List{listvalidator.ValueInt64sAre(framework.VMID())},
+				Validators:          []validator.List{listvalidator.ValueInt64sAre(validators.VMID())},
 				MarkdownDescription: "VMIDs of unmanaged guests that may be fenced.",
 			},
 			"nodes": schema.ListAttribute{
 				Optional: true, ElementType: types.StringType,
-				Validators:          []validator.List{listvalidator.ValueStringsAre(framework.NodeName())},
+				Validators:          []validator.List{listvalidator.ValueStringsAre(validators.NodeName())},
 				MarkdownDescription: "Names of nodes whose guests may be stopped.",
 			},
 		},

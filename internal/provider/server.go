@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
-	"terraform-provider-proxmox/internal/framework/packed"
+	"terraform-provider-proxmox/internal/server/packed"
 )
 
 // server is the provider as the CLI has it. The CLI plans the configuration before it

@@ -10,8 +10,8 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 func TestSettings(t *testing.T) {
@@ -46,10 +46,10 @@ func TestSettings(t *testing.T) {
 	if diags.HasError() || !reflect.DeepEqual(options, want) {
 		t.Errorf("options are %+v, want %+v (%v)", options, want, diags)
 	}
-	if got := s.defaults(); got != (framework.Defaults{Node: "pve1", Storage: "local-lvm", Pool: "terraform"}) {
+	if got := s.defaults(); got != (tfbase.Defaults{Node: "pve1", Storage: "local-lvm", Pool: "terraform"}) {
 		t.Errorf("defaults are %+v: the block wins, the environment fills in", got)
 	}
-	if got, rest := s.timeouts(&diags), framework.DefaultTimeouts(); got.Create != 90*time.Second || got.Delete != rest.Delete || got.Read != rest.Read {
+	if got, rest := s.timeouts(&diags), tfbase.DefaultTimeouts(); got.Create != 90*time.Second || got.Delete != rest.Delete || got.Read != rest.Read {
 		t.Errorf("timeouts are %+v", got)
 	}
 }
@@ -90,7 +90,7 @@ func TestTuningOfTheEnvironment(t *testing.T) {
 	if got := s.readLimits(&diags); got != (proxmox.Limits{Requests: 8, TasksPerNode: 3}) {
 		t.Errorf("limits are %+v", got)
 	}
-	if got := s.timeouts(&diags); got.Create != 90*time.Second || got.Delete != 2*time.Minute || got.Update != framework.DefaultTimeouts().Update {
+	if got := s.timeouts(&diags); got.Create != 90*time.Second || got.Delete != 2*time.Minute || got.Update != tfbase.DefaultTimeouts().Update {
 		t.Errorf("timeouts are %+v", got)
 	}
 	if diags.ErrorsCount() != 2 {

@@ -11,8 +11,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
-	"terraform-provider-proxmox/internal/framework/moves"
-	"terraform-provider-proxmox/internal/framework/packed"
+	"terraform-provider-proxmox/internal/server/moves"
+	"terraform-provider-proxmox/internal/server/packed"
+	"terraform-provider-proxmox/internal/server/printable"
 )
 
 // Server is a provider that is spoken to.
@@ -30,7 +31,7 @@ type Diagnostics []*tfprotov6.Diagnostic
 func New(t testing.TB, p provider.Provider) *Server {
 	t.Helper()
 
-	server := moves.Serve(t.Context(), packed.Serve(t.Context(), p))
+	server := printable.Wrap(moves.Serve(t.Context(), packed.Serve(t.Context(), p)))
 	schemas, err := server.GetProviderSchema(t.Context(), &tfprotov6.GetProviderSchemaRequest{})
 	Must(t, err)
 	if errors := Diagnostics(schemas.Diagnostics).Errors(); len(errors) != 0 {

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/settings"
 )
 
 // Samples are a value for each setting whose form does not tell one, by its path

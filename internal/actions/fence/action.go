@@ -12,13 +12,15 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/fenceconfig"
 	"terraform-provider-proxmox/internal/fencing"
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/fences"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-type fenceAction struct{ framework.ActionBase }
+type fenceAction struct{ tfbase.ActionBase }
 
 var (
 	_ action.ActionWithConfigure      = (*fenceAction)(nil)
@@ -28,16 +30,16 @@ var (
 
 // New returns the action.
 func New() action.Action {
-	return &fenceAction{framework.ActionBase{Name: "fence"}}
+	return &fenceAction{tfbase.ActionBase{Name: "fence"}}
 }
 
 // Schema describes the action.
 func (a *fenceAction) Schema(_ context.Context, _ action.SchemaRequest, resp *action.SchemaResponse) {
 	text := func(name string, v ...validator.String) schema.StringAttribute {
-		return schema.StringAttribute{Optional: true, MarkdownDescription: fences.Docs[name], Validators: v}
+		return schema.StringAttribute{Optional: true, MarkdownDescription: fenceconfig.Docs[name], Validators: v}
 	}
 	flag := func(name string) schema.Attribute {
-		return schema.BoolAttribute{Optional: true, MarkdownDescription: fences.Docs[name]}
+		return schema.BoolAttribute{Optional: true, MarkdownDescription: fenceconfig.Docs[name]}
 	}
 	required := func(s schema.StringAttribute) schema.Attribute {
 		s.Optional, s.Required = false, true
@@ -47,26 +49,26 @@ func (a *fenceAction) Schema(_ context.Context, _ action.SchemaRequest, resp *ac
 		MarkdownDescription: "Fences a VM or a node once, and verifies the result.\n\n" +
 			"`proxmox_fence_action` does the same and keeps the result in the state. All checks run before anything is stopped.",
 		Attributes: map[string]schema.Attribute{
-			"action": required(text("action", fences.ActionNames())),
-			"node":   required(text("node", framework.NodeName())),
-			"vmid":   schema.Int64Attribute{Optional: true, MarkdownDescription: fences.Docs["vmid"], Validators: []validator.Int64{framework.VMID()}},
+			"action": required(text("action", fenceconfig.ActionNames())),
+			"node":   required(text("node", validators.NodeName())),
+			"vmid":   schema.Int64Attribute{Optional: true, MarkdownDescription: fenceconfig.Docs["vmid"], Validators: []validator.Int64{validators.VMID()}},
 			"uid":    text("uid"),
 			"nics": schema.SetAttribute{
-				Optional: true, ElementType: types.StringType, MarkdownDescription: fences.Docs["nics"],
-				Validators: []validator.Set{setvalidator.SizeAtLeast(1), setvalidator.ValueStringsAre(framework.Slot(proxmox.NetworkSlots))},
+				Optional: true, ElementType: types.StringType, MarkdownDescription: fenceconfig.Docs["nics"],
+				Validators: []validator.Set{setvalidator.SizeAtLeast(1), setvalidator.ValueStringsAre(validators.Slot(proxmox.NetworkSlots))},
 			},
 			"foreign":         flag("foreign"),
-			"timeout":         text("timeout", framework.Duration()),
-			"guest_timeout":   text("guest_timeout", framework.Duration()),
+			"timeout":         text("timeout", validators.Duration()),
+			"guest_timeout":   text("guest_timeout", validators.Duration()),
 			"require_durable": flag("require_durable"),
 			"precondition": schema.SingleNestedAttribute{
-				Optional: true, MarkdownDescription: fences.Docs["precondition"],
+				Optional: true, MarkdownDescription: fenceconfig.Docs["precondition"],
 				Attributes: map[string]schema.Attribute{
 					"replication": schema.SingleNestedAttribute{
-						Optional: true, MarkdownDescription: fences.Docs["replication"],
-						Attributes: map[string]schema.Attribute{"job": required(text("job")), "max_lag": text("max_lag", framework.Duration())},
+						Optional: true, MarkdownDescription: fenceconfig.Docs["replication"],
+						Attributes: map[string]schema.Attribute{"job": required(text("job")), "max_lag": text("max_lag", validators.Duration())},
 					},
-					"quorum": schema.BoolAttribute{Optional: true, MarkdownDescription: fences.Docs["quorum"], DeprecationMessage: fences.QuorumDeprecation},
+					"quorum": schema.BoolAttribute{Optional: true, MarkdownDescription: fenceconfig.Docs["quorum"], DeprecationMessage: fenceconfig.QuorumDeprecation},
 				},
 			},
 		},
@@ -75,7 +77,7 @@ func (a *fenceAction) Schema(_ context.Context, _ action.SchemaRequest, resp *ac
 
 // ValidateConfig refuses attributes that do not fit.
 func (a *fenceAction) ValidateConfig(ctx context.Context, req action.ValidateConfigRequest, resp *action.ValidateConfigResponse) {
-	config := framework.Get[fences.Request](ctx, req.Config, &resp.Diagnostics)
+	config := tfbase.Get[fenceconfig.Request](ctx, req.Config, &resp.Diagnostics)
 	if !resp.Diagnostics.HasError() {
 		config.Check(&resp.Diagnostics)
 	}
@@ -83,7 +85,7 @@ func (a *fenceAction) ValidateConfig(ctx context.Context, req action.ValidateCon
 
 // ModifyPlan refuses what the fence scope or the token does not allow.
 func (a *fenceAction) ModifyPlan(ctx context.Context, req action.ModifyPlanRequest, resp *action.ModifyPlanResponse) {
-	config := framework.Get[fences.Request](ctx, req.Config, &resp.Diagnostics)
+	config := tfbase.Get[fenceconfig.Request](ctx, req.Config, &resp.Diagnostics)
 	if a.Ready() && !resp.Diagnostics.HasError() {
 		config.CheckScope(a.Data.Client.FenceScope(), &resp.Diagnostics)
 	}
@@ -94,18 +96,18 @@ func (a *fenceAction) ModifyPlan(ctx context.Context, req action.ModifyPlanReque
 
 // Invoke performs the fence, telling each step.
 func (a *fenceAction) Invoke(ctx context.Context, req action.InvokeRequest, resp *action.InvokeResponse) {
-	config, client := framework.Begin[fences.Request](ctx, a.Data, req.Config, &resp.Diagnostics)
+	config, client := tfbase.Begin[fenceconfig.Request](ctx, a.Data, req.Config, &resp.Diagnostics)
 	if client == nil {
 		return
 	}
 	f := config.Fence(ctx, &resp.Diagnostics)
-	f.Progress = framework.Progress(resp)
+	f.Progress = tfbase.Progress(resp)
 	ctx, cancel := config.Within(ctx)
 	defer cancel()
 	proof, before, err := fencing.Fence(ctx, client, f)
-	fences.WarnWanted(before, &resp.Diagnostics)
+	fenceconfig.WarnWanted(before, &resp.Diagnostics)
 	if err != nil {
-		framework.AddError(&resp.Diagnostics, fences.Doing(f), err)
+		explain.AddError(&resp.Diagnostics, fenceconfig.Doing(f), err)
 		return
 	}
 	f.Progress("proven: " + string(proof.State))

@@ -16,11 +16,13 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/fences"
+	"terraform-provider-proxmox/internal/fenceconfig"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 var (
@@ -30,7 +32,7 @@ var (
 
 // guestAction is any of the actions.
 type guestAction struct {
-	framework.ActionBase
+	tfbase.ActionBase
 	*work
 }
 
@@ -42,7 +44,7 @@ type work struct {
 	timeout    string
 	attributes map[string]schema.Attribute
 	// uses are what it takes of the token; guest is nil while it is not known.
-	uses func(ctx context.Context, config tfsdk.Config, guest *proxmox.Guest) []framework.Use
+	uses func(ctx context.Context, config tfsdk.Config, guest *proxmox.Guest) []tfbase.Use
 	// check refuses what cannot be. It may be nil.
 	check func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, diags *diag.Diagnostics)
 	run   func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, say func(string)) error
@@ -52,13 +54,13 @@ type work struct {
 func (a *guestAction) Schema(_ context.Context, _ action.SchemaRequest, resp *action.SchemaResponse) {
 	attributes := map[string]schema.Attribute{
 		"vmid": schema.Int64Attribute{
-			Required: true, Validators: []validator.Int64{framework.VMID()}, MarkdownDescription: "The VM or container, inside the provider's `vmid_range`.",
+			Required: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: "The VM or container, inside the provider's `vmid_range`.",
 		},
 		"uid": schema.StringAttribute{
 			Optional: true, MarkdownDescription: "The guest's `uid`. If set, the action fails when another guest has the VMID. If omitted, any guest of this provider is accepted.",
 		},
 		"timeout": schema.StringAttribute{
-			Optional: true, Validators: []validator.String{framework.Duration()}, MarkdownDescription: fmt.Sprintf("The timeout of the whole action. Defaults to `%s`.", a.timeout),
+			Optional: true, Validators: []validator.String{validators.Duration()}, MarkdownDescription: fmt.Sprintf("The timeout of the whole action. Defaults to `%s`.", a.timeout),
 		},
 	}
 	maps.Copy(attributes, a.attributes)
@@ -106,7 +108,7 @@ func (a *guestAction) ModifyPlan(ctx context.Context, req action.ModifyPlanReque
 		return
 	}
 	if err != nil {
-		framework.AddAttributeError(diags, path.Root("vmid"), fmt.Sprintf("%s guest %d", a.verb, id), err)
+		explain.AddAttributeError(diags, path.Root("vmid"), fmt.Sprintf("%s guest %d", a.verb, id), err)
 		return
 	}
 	for _, use := range a.uses(ctx, req.Config, &found) {
@@ -131,13 +133,13 @@ func (a *guestAction) Invoke(ctx context.Context, req action.InvokeRequest, resp
 	}
 	var timeout types.String
 	diags.Append(req.Config.GetAttribute(ctx, path.Root("timeout"), &timeout)...)
-	ctx, cancel := context.WithTimeout(ctx, fences.Duration(timeout, a.timeout))
+	ctx, cancel := context.WithTimeout(ctx, fenceconfig.Duration(timeout, a.timeout))
 	defer cancel()
 	found, err := lifecycle.Find(ctx, client, id, text(ctx, req.Config, "uid"))
 	if err == nil {
-		err = a.run(ctx, client, req.Config, found, framework.Progress(resp))
+		err = a.run(ctx, client, req.Config, found, tfbase.Progress(resp))
 	}
 	if err != nil {
-		framework.AddError(diags, fmt.Sprintf("%s guest %d", a.verb, id), err)
+		explain.AddError(diags, fmt.Sprintf("%s guest %d", a.verb, id), err)
 	}
 }

@@ -15,15 +15,17 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // NewBackup returns proxmox_backup.
 func NewBackup() action.Action {
-	return &guestAction{framework.ActionBase{Name: "backup"}, backup}
+	return &guestAction{tfbase.ActionBase{Name: "backup"}, backup}
 }
 
 // periods are the options of PVE's retention, by the attribute.
@@ -36,7 +38,7 @@ var backup = &work{
 		"same node wait for each other.",
 	attributes: map[string]schema.Attribute{
 		"storage": schema.StringAttribute{
-			Required: true, Validators: []validator.String{framework.StorageName()}, MarkdownDescription: "The storage for the backup, which allows the content `backup`.",
+			Required: true, Validators: []validator.String{validators.StorageName()}, MarkdownDescription: "The storage for the backup, which allows the content `backup`.",
 		},
 		"mode": schema.StringAttribute{
 			Optional: true, Validators: []validator.String{stringvalidator.OneOf("snapshot", "suspend", "stop")},
@@ -58,22 +60,22 @@ var backup = &work{
 				"on the storage. Defaults to the storage's retention.",
 		},
 	},
-	uses: func(ctx context.Context, config tfsdk.Config, _ *proxmox.Guest) []framework.Use {
+	uses: func(ctx context.Context, config tfsdk.Config, _ *proxmox.Guest) []tfbase.Use {
 		scope := privileges.Scope{"backup": {text(ctx, config, "storage")}}
-		uses := []framework.Use{{Capability: "backup", Action: "back the guest up", Scope: scope}}
+		uses := []tfbase.Use{{Capability: "backup", Action: "back the guest up", Scope: scope}}
 		if retention(ctx, config) != "" {
-			uses = append(uses, framework.Use{Capability: "backup.prune", Action: "remove older backups", Scope: privileges.Scope{"backup": scope["backup"]}})
+			uses = append(uses, tfbase.Use{Capability: "backup.prune", Action: "remove older backups", Scope: privileges.Scope{"backup": scope["backup"]}})
 		}
 		return uses
 	},
 	check: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, diags *diag.Diagnostics) {
 		storages, err := client.View.Storages(ctx, guest.Node)
 		if err != nil {
-			framework.AddError(diags, "list the storages of node "+guest.Node, err)
+			explain.AddError(diags, "list the storages of node "+guest.Node, err)
 			return
 		}
 		if name := text(ctx, config, "storage"); name != "" {
-			framework.FindStorage(ctx, client, storages, guest.Node, name, "backup", path.Root("storage"), diags)
+			tfbase.FindStorage(ctx, client, storages, guest.Node, name, "backup", path.Root("storage"), diags)
 		}
 	},
 	run: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, say func(string)) error {

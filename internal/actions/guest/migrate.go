@@ -14,15 +14,17 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // NewMigrate returns proxmox_migrate.
 func NewMigrate() action.Action {
-	return &guestAction{framework.ActionBase{Name: "migrate"}, migrate}
+	return &guestAction{tfbase.ActionBase{Name: "migrate"}, migrate}
 }
 
 var migrate = &work{
@@ -32,24 +34,24 @@ var migrate = &work{
 		"it back: list both nodes in its `allowed_nodes`.",
 	attributes: map[string]schema.Attribute{
 		"node": schema.StringAttribute{
-			Required: true, Validators: []validator.String{framework.NodeName()}, MarkdownDescription: "The target node. Nothing happens if the guest is already there.",
+			Required: true, Validators: []validator.String{validators.NodeName()}, MarkdownDescription: "The target node. Nothing happens if the guest is already there.",
 		},
 		"storage": schema.StringAttribute{
-			Optional: true, Validators: []validator.String{framework.StorageName()},
+			Optional: true, Validators: []validator.String{validators.StorageName()},
 			MarkdownDescription: "The target storage for volumes that are not on a shared storage. Defaults to the storage of the same name. It is rejected for a guest that HA " +
 				"manages, for which Proxmox VE ignores it.",
 		},
 	},
-	uses: func(_ context.Context, _ tfsdk.Config, guest *proxmox.Guest) []framework.Use {
-		return []framework.Use{{Capability: strings.ToLower(guest.GuestKind().String()) + ".migrate", Action: "migrate the guest"}}
+	uses: func(_ context.Context, _ tfsdk.Config, guest *proxmox.Guest) []tfbase.Use {
+		return []tfbase.Use{{Capability: strings.ToLower(guest.GuestKind().String()) + ".migrate", Action: "migrate the guest"}}
 	},
 	check: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, diags *diag.Diagnostics) {
 		target := text(ctx, config, "node")
-		if target == "" || target == guest.Node || !framework.CheckNode(ctx, client, target, path.Root("node"), diags) {
+		if target == "" || target == guest.Node || !tfbase.CheckNode(ctx, client, target, path.Root("node"), diags) {
 			return
 		}
 		if err := checkTargetStorage(ctx, client, guest, text(ctx, config, "storage")); err != nil {
-			framework.AddAttributeError(diags, path.Root("storage"), fmt.Sprintf("migrate %s to %s", guest, target), err)
+			explain.AddAttributeError(diags, path.Root("storage"), fmt.Sprintf("migrate %s to %s", guest, target), err)
 			return
 		}
 		if guest.GuestKind() != proxmox.KindVM {
@@ -57,7 +59,7 @@ var migrate = &work{
 		}
 		migration, err := client.VMs.CheckMigration(ctx, guest.Node, guest.VMID, target)
 		if err != nil {
-			framework.AddError(diags, fmt.Sprintf("find out whether %s can move to %s", guest, target), err)
+			explain.AddError(diags, fmt.Sprintf("find out whether %s can move to %s", guest, target), err)
 			return
 		}
 		if refusal := migration.Refusal(target, text(ctx, config, "storage")); refusal != "" {

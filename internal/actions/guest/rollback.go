@@ -12,14 +12,15 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // NewRollback returns proxmox_rollback.
 func NewRollback() action.Action {
-	return &guestAction{framework.ActionBase{Name: "rollback"}, rollback}
+	return &guestAction{tfbase.ActionBase{Name: "rollback"}, rollback}
 }
 
 var rollback = &work{
@@ -31,8 +32,8 @@ var rollback = &work{
 	attributes: map[string]schema.Attribute{
 		"snapshot": schema.StringAttribute{Required: true, MarkdownDescription: "The snapshot's name."},
 	},
-	uses: func(context.Context, tfsdk.Config, *proxmox.Guest) []framework.Use {
-		return []framework.Use{{Capability: "snapshot.rollback", Action: "roll the guest back"}}
+	uses: func(context.Context, tfsdk.Config, *proxmox.Guest) []tfbase.Use {
+		return []tfbase.Use{{Capability: "snapshot.rollback", Action: "roll the guest back"}}
 	},
 	check: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, diags *diag.Diagnostics) {
 		name := text(ctx, config, "snapshot")
@@ -43,7 +44,7 @@ var rollback = &work{
 		all, err := client.Guests(guest.GuestKind()).Snapshots(ctx, guest.Node, guest.VMID)
 		switch names := proxmox.SnapshotNames(all); {
 		case err != nil:
-			framework.AddError(diags, "list the snapshots of "+guest.String(), err)
+			explain.AddError(diags, "list the snapshots of "+guest.String(), err)
 		case !slices.Contains(names, name):
 			diags.AddAttributeWarning(path.Root("snapshot"), fmt.Sprintf("%s has no snapshot %q yet", guest, name), "It has these: "+strings.Join(names, ", ")+".")
 		default:
@@ -67,7 +68,7 @@ func checkMostRecent(ctx context.Context, client *proxmox.Client, guest proxmox.
 	if err == nil {
 		block, err = client.Guests(guest.GuestKind()).RollbackBlock(ctx, config, all, name)
 	}
-	framework.AddError(diags, fmt.Sprintf("check whether %s can be rolled back to %q", guest, name), err)
+	explain.AddError(diags, fmt.Sprintf("check whether %s can be rolled back to %q", guest, name), err)
 	if block.Volume != "" {
 		diags.AddAttributeError(path.Root("snapshot"), fmt.Sprintf("Cannot roll back %s: %q is not its most recent snapshot", guest, name),
 			fmt.Sprintf("The storage of %s rolls back to the most recent snapshot only. Delete the newer ones first, in an apply of their own: %s.",

@@ -14,16 +14,18 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/fenceconfig"
 	"terraform-provider-proxmox/internal/fencing"
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/fences"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // powerAction is the action of either kind of guest.
 type powerAction struct {
-	framework.ActionBase
+	tfbase.ActionBase
 	*kind
 }
 
@@ -55,7 +57,7 @@ type Command struct {
 // Schema describes the action.
 func (a *powerAction) Schema(_ context.Context, _ action.SchemaRequest, resp *action.SchemaResponse) {
 	duration := func(doc string) schema.Attribute {
-		return schema.StringAttribute{Optional: true, MarkdownDescription: doc, Validators: []validator.String{framework.Duration()}}
+		return schema.StringAttribute{Optional: true, MarkdownDescription: doc, Validators: []validator.String{validators.Duration()}}
 	}
 	resp.Schema = schema.Schema{
 		MarkdownDescription: a.docs[""],
@@ -63,7 +65,7 @@ func (a *powerAction) Schema(_ context.Context, _ action.SchemaRequest, resp *ac
 			"command": schema.StringAttribute{
 				Required: true, Validators: []validator.String{stringvalidator.OneOf(lifecycle.PowerVerbs()...)}, MarkdownDescription: a.docs["command"],
 			},
-			"vmid":             schema.Int64Attribute{Required: true, Validators: []validator.Int64{framework.VMID()}, MarkdownDescription: a.docs["vmid"]},
+			"vmid":             schema.Int64Attribute{Required: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: a.docs["vmid"]},
 			"uid":              schema.StringAttribute{Optional: true, MarkdownDescription: a.docs["uid"]},
 			"shutdown_timeout": duration("How long the " + a.guest + " may take to shut down. Defaults to `3m`."),
 			"force_stop":       schema.BoolAttribute{Optional: true, MarkdownDescription: a.docs["force_stop"]},
@@ -82,7 +84,7 @@ func (a *powerAction) ModifyPlan(ctx context.Context, req action.ModifyPlanReque
 		return
 	}
 	if foreign.ValueBool() {
-		target := fences.Request{Action: types.StringValue(string(fencing.Stop)), VMID: config.VMID, Foreign: foreign}
+		target := fenceconfig.Request{Action: types.StringValue(string(fencing.Stop)), VMID: config.VMID, Foreign: foreign}
 		target.CheckScope(a.Data.Client.FenceScope(), &resp.Diagnostics)
 		return
 	}
@@ -99,17 +101,17 @@ func (a *powerAction) Invoke(ctx context.Context, req action.InvokeRequest, resp
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, fences.Duration(config.Timeout, fences.DefaultTimeout))
+	ctx, cancel := context.WithTimeout(ctx, fenceconfig.Duration(config.Timeout, fenceconfig.DefaultTimeout))
 	defer cancel()
 	command := lifecycle.PowerCommand{
 		Verb: lifecycle.PowerVerb(config.Command.ValueString()), VMID: int(config.VMID.ValueInt64()), UID: config.UID.ValueString(), Foreign: foreign.ValueBool(),
 		PowerOptions: lifecycle.PowerOptions{
-			ShutdownTimeout: fences.Duration(config.ShutdownTimeout, lifecycle.DefaultShutdownTimeout.String()),
-			ForceStop:       config.ForceStop.ValueBool(), Progress: framework.Progress(resp),
+			ShutdownTimeout: fenceconfig.Duration(config.ShutdownTimeout, lifecycle.DefaultShutdownTimeout.String()),
+			ForceStop:       config.ForceStop.ValueBool(), Progress: tfbase.Progress(resp),
 		},
 	}
 	err := a.command(ctx, client, command)
-	framework.AddError(&resp.Diagnostics, fmt.Sprintf("%s %s %d", command.Verb, a.guest, command.VMID), err)
+	explain.AddError(&resp.Diagnostics, fmt.Sprintf("%s %s %d", command.Verb, a.guest, command.VMID), err)
 }
 
 // read reads the configuration, and foreign where there is such an attribute.

@@ -3,13 +3,13 @@ package power
 import (
 	"github.com/hashicorp/terraform-plugin-framework/action"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // NewContainer returns the action for containers. Fencing reaches none of others.
 func NewContainer() action.Action {
-	return &powerAction{framework.ActionBase{Name: "container_power"}, container}
+	return &powerAction{tfbase.ActionBase{Name: "container_power"}, container}
 }
 
 var container = &kind{

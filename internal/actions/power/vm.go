@@ -5,14 +5,14 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/action"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/fences"
+	"terraform-provider-proxmox/internal/fenceconfig"
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // NewVM returns the action for VMs.
 func NewVM() action.Action {
-	return &powerAction{framework.ActionBase{Name: "vm_power"}, vm}
+	return &powerAction{tfbase.ActionBase{Name: "vm_power"}, vm}
 }
 
 var vm = &kind{
@@ -23,9 +23,9 @@ var vm = &kind{
 			"with the reason.",
 		"command":    "One of `" + strings.Join(lifecycle.PowerVerbs(), "`, `") + "`.",
 		"vmid":       "The VM.",
-		"uid":        fences.Docs["uid"],
+		"uid":        fenceconfig.Docs["uid"],
 		"foreign":    "Whether to allow an unmanaged VM that is listed in the provider's `fence_scope`. Such a VM can only be started, stopped and shut down.",
 		"force_stop": "Whether to force a stop if the shutdown times out.",
-		"timeout":    fences.Docs["timeout"],
+		"timeout":    fenceconfig.Docs["timeout"],
 	},
 }

@@ -17,19 +17,20 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/computed"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/computed"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-type dataSource struct{ framework.DataSourceBase }
+type dataSource struct{ tfbase.DataSourceBase }
 
 var _ datasource.DataSourceWithConfigure = (*dataSource)(nil)
 
 // NewDataSource returns the data source proxmox_backups.
 func NewDataSource() datasource.DataSource {
-	return &dataSource{framework.DataSourceBase{Name: "backups"}}
+	return &dataSource{tfbase.DataSourceBase{Name: "backups"}}
 }
 
 // model is the configuration with what was found.
@@ -59,8 +60,8 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 			"`restore_from` of `proxmox_vm` and `proxmox_container` takes the volume ids. Backups that are still being written are omitted. A storage that is down " +
 			"causes a warning, or an error if `storage` names it.",
 		Attributes: map[string]schema.Attribute{
-			"vmid":    schema.Int64Attribute{Optional: true, Validators: []validator.Int64{framework.VMID()}, MarkdownDescription: "Only backups of the guest that has, or had, this id. Set it for a large Proxmox Backup Server, which then lists no others."},
-			"storage": schema.StringAttribute{Optional: true, Validators: []validator.String{framework.StorageName()}, MarkdownDescription: "Only backups on this storage."},
+			"vmid":    schema.Int64Attribute{Optional: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: "Only backups of the guest that has, or had, this id. Set it for a large Proxmox Backup Server, which then lists no others."},
+			"storage": schema.StringAttribute{Optional: true, Validators: []validator.String{validators.StorageName()}, MarkdownDescription: "Only backups on this storage."},
 			"backups": schema.ListNestedAttribute{
 				Computed: true, MarkdownDescription: "The backups, the newest first.",
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{

@@ -10,22 +10,23 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-type dataSource struct{ framework.DataSourceBase }
+type dataSource struct{ tfbase.DataSourceBase }
 
 var _ datasource.DataSourceWithConfigure = (*dataSource)(nil)
 
 // NewDataSource returns the data source proxmox_firewall_log.
 func NewDataSource() datasource.DataSource {
-	return &dataSource{framework.DataSourceBase{Name: "firewall_log"}}
+	return &dataSource{tfbase.DataSourceBase{Name: "firewall_log"}}
 }
 
 // Read reads the lines that are asked for.
 func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
-	state := framework.Get[model](ctx, req.Config, &resp.Diagnostics)
+	state := tfbase.Get[model](ctx, req.Config, &resp.Diagnostics)
 	client := d.Client(&resp.Diagnostics)
 	query := state.query(&resp.Diagnostics)
 	if client == nil || resp.Diagnostics.HasError() {
@@ -39,7 +40,7 @@ func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 		err = state.read(ctx, client, scope, query)
 	}
 	if err != nil {
-		framework.AddError(&resp.Diagnostics, "read the log of the firewall of "+state.subject(), err)
+		explain.AddError(&resp.Diagnostics, "read the log of the firewall of "+state.subject(), err)
 		return
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)

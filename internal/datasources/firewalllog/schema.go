@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/computed"
+	"terraform-provider-proxmox/internal/tfbase/computed"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // Schema describes the data source.
@@ -23,12 +23,12 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 			"vmid": schema.Int64Attribute{
 				Optional: true,
 				Validators: []validator.Int64{
-					framework.VMID(), int64validator.ExactlyOneOf(path.MatchRoot("vmid"), path.MatchRoot("node")),
+					validators.VMID(), int64validator.ExactlyOneOf(path.MatchRoot("vmid"), path.MatchRoot("node")),
 				},
 				MarkdownDescription: "The VMID of the guest whose log to read. Set this or `node`.",
 			},
 			"node": schema.StringAttribute{
-				Optional: true, Computed: true, Validators: []validator.String{framework.NodeName()},
+				Optional: true, Computed: true, Validators: []validator.String{validators.NodeName()},
 				MarkdownDescription: "The node whose log to read, including the lines of its guests. With `vmid`, the node that the guest is on.",
 			},
 			"since": schema.StringAttribute{

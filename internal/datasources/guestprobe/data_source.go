@@ -12,18 +12,20 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/computed"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/computed"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-type dataSource struct{ framework.DataSourceBase }
+type dataSource struct{ tfbase.DataSourceBase }
 
 var _ datasource.DataSourceWithConfigure = (*dataSource)(nil)
 
 // NewDataSource returns the data source proxmox_guest_probe.
 func NewDataSource() datasource.DataSource {
-	return &dataSource{framework.DataSourceBase{Name: "guest_probe"}}
+	return &dataSource{tfbase.DataSourceBase{Name: "guest_probe"}}
 }
 
 // model is what is asked for and what was found.
@@ -46,12 +48,12 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 			"It queries only the provider's own VMs in `vmid_range`, and those in the provider's `fence_scope`. The agent check requires VM.GuestAgent.Audit on " +
 			"the VM. The service check runs `systemctl is-active` in the guest, and requires VM.GuestAgent.Unrestricted. Proxmox VE 8 requires VM.Monitor for both.",
 		Attributes: map[string]schema.Attribute{
-			"vmid": schema.Int64Attribute{Required: true, Validators: []validator.Int64{framework.VMID()}, MarkdownDescription: "The VM."},
+			"vmid": schema.Int64Attribute{Required: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: "The VM."},
 			"service": schema.StringAttribute{
 				Optional: true, MarkdownDescription: "A systemd unit, such as `postgresql` or `nginx.service`. It is not passed through a shell.",
 			},
 			"timeout": schema.StringAttribute{
-				Optional: true, Validators: []validator.String{framework.Duration()}, MarkdownDescription: "The timeout for the VM's response. Defaults to `30s`.",
+				Optional: true, Validators: []validator.String{validators.Duration()}, MarkdownDescription: "The timeout for the VM's response. Defaults to `30s`.",
 			},
 			"node":           computed.String("The node that the VM is on."),
 			"agent_answers":  computed.Bool("Whether the guest agent responds. It is `false` for a VM that is off or has no agent."),
@@ -63,7 +65,7 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 
 // Read asks the VM.
 func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
-	state, client := framework.Begin[model](ctx, d.Data, req.Config, &resp.Diagnostics)
+	state, client := tfbase.Begin[model](ctx, d.Data, req.Config, &resp.Diagnostics)
 	if client == nil {
 		return
 	}
@@ -74,7 +76,7 @@ func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if err := state.probe(ctx, client); err != nil {
-		framework.AddError(&resp.Diagnostics, fmt.Sprintf("probe VM %d", state.VMID.ValueInt64()), err)
+		explain.AddError(&resp.Diagnostics, fmt.Sprintf("probe VM %d", state.VMID.ValueInt64()), err)
 		return
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)

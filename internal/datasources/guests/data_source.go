@@ -8,19 +8,19 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	"golang.org/x/sync/errgroup"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
-type dataSource struct{ framework.DataSourceBase }
+type dataSource struct{ tfbase.DataSourceBase }
 
 var _ datasource.DataSourceWithConfigure = (*dataSource)(nil)
 
 // NewDataSource returns the data source proxmox_guests.
 func NewDataSource() datasource.DataSource {
-	return &dataSource{framework.DataSourceBase{Name: "guests"}}
+	return &dataSource{tfbase.DataSourceBase{Name: "guests"}}
 }
 
 // Read lists the guests that are asked for.

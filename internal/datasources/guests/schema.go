@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/computed"
+	"terraform-provider-proxmox/internal/tfbase/computed"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // Schema describes the data source.
@@ -24,13 +24,13 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 				Optional: true, Validators: []validator.String{stringvalidator.OneOf("vm", kindContainer)}, MarkdownDescription: "Only `vm` or only `container`.",
 			},
 			"node": schema.StringAttribute{
-				Optional: true, Validators: []validator.String{framework.NodeName()}, MarkdownDescription: "Only guests on this node.",
+				Optional: true, Validators: []validator.String{validators.NodeName()}, MarkdownDescription: "Only guests on this node.",
 			},
 			"pool": schema.StringAttribute{
-				Optional: true, Validators: []validator.String{framework.PoolName()}, MarkdownDescription: "Only direct members of this pool.",
+				Optional: true, Validators: []validator.String{validators.PoolName()}, MarkdownDescription: "Only direct members of this pool.",
 			},
 			"tags": schema.ListAttribute{
-				Optional: true, ElementType: types.StringType, Validators: []validator.List{listvalidator.ValueStringsAre(framework.Tag())},
+				Optional: true, ElementType: types.StringType, Validators: []validator.List{listvalidator.ValueStringsAre(validators.Tag())},
 				MarkdownDescription: "Only guests with all of these tags.",
 			},
 			"templates": schema.BoolAttribute{

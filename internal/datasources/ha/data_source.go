@@ -10,18 +10,19 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	"github.com/hashicorp/terraform-plugin-framework/datasource/schema"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/computed"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/computed"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-type dataSource struct{ framework.DataSourceBase }
+type dataSource struct{ tfbase.DataSourceBase }
 
 var _ datasource.DataSourceWithConfigure = (*dataSource)(nil)
 
 // NewDataSource returns the data source proxmox_ha.
 func NewDataSource() datasource.DataSource {
-	return &dataSource{framework.DataSourceBase{Name: "ha"}}
+	return &dataSource{tfbase.DataSourceBase{Name: "ha"}}
 }
 
 // model is what the HA manager tells.
@@ -74,7 +75,7 @@ func (d *dataSource) Read(ctx context.Context, _ datasource.ReadRequest, resp *d
 
 	entries, err := client.View.List(ctx, "/cluster/ha/status/current", nil, nil)
 	if err != nil {
-		framework.AddError(&resp.Diagnostics, "read the HA status", err)
+		explain.AddError(&resp.Diagnostics, "read the HA status", err)
 		return
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, newModel(entries))...)

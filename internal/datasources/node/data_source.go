@@ -10,17 +10,18 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-type dataSource struct{ framework.DataSourceBase }
+type dataSource struct{ tfbase.DataSourceBase }
 
 var _ datasource.DataSourceWithConfigure = (*dataSource)(nil)
 
 // NewDataSource returns the data source proxmox_node.
 func NewDataSource() datasource.DataSource {
-	return &dataSource{framework.DataSourceBase{Name: "node"}}
+	return &dataSource{tfbase.DataSourceBase{Name: "node"}}
 }
 
 // Read reads the node. A node that does not exist is an error; one that is
@@ -37,7 +38,7 @@ func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 
 	nodes, err := client.View.Nodes(ctx)
 	if err != nil {
-		framework.AddError(&resp.Diagnostics, "list the nodes", err)
+		explain.AddError(&resp.Diagnostics, "list the nodes", err)
 		return
 	}
 	index := slices.IndexFunc(nodes, func(n proxmox.Node) bool { return n.Node == name })

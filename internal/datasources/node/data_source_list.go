@@ -6,16 +6,17 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
 
-	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-type listDataSource struct{ framework.DataSourceBase }
+type listDataSource struct{ tfbase.DataSourceBase }
 
 var _ datasource.DataSourceWithConfigure = (*listDataSource)(nil)
 
 // NewListDataSource returns the data source proxmox_nodes.
 func NewListDataSource() datasource.DataSource {
-	return &listDataSource{framework.DataSourceBase{Name: "nodes"}}
+	return &listDataSource{tfbase.DataSourceBase{Name: "nodes"}}
 }
 
 // Read reads all nodes.
@@ -29,7 +30,7 @@ func (d *listDataSource) Read(ctx context.Context, _ datasource.ReadRequest, res
 
 	nodes, err := client.View.Nodes(ctx)
 	if err != nil {
-		framework.AddError(&resp.Diagnostics, "list the nodes", err)
+		explain.AddError(&resp.Diagnostics, "list the nodes", err)
 		return
 	}
 	state := listModel{Nodes: map[string]model{}, Online: []string{}}

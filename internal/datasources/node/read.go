@@ -6,9 +6,9 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // reader reads nodes.
@@ -27,7 +27,7 @@ func newReader(ctx context.Context, client *proxmox.Client, diags *diag.Diagnost
 	if apierrors.IsPermission(err) {
 		return r
 	}
-	framework.AddError(diags, "identify the node that serves the API", err)
+	explain.AddError(diags, "identify the node that serves the API", err)
 	for _, member := range status.Nodes {
 		if member.Local {
 			r.answering = member.Name
@@ -50,10 +50,10 @@ func (r reader) read(ctx context.Context, node proxmox.Node, diags *diag.Diagnos
 	err := r.ask(ctx, node.Node, &m)
 	action := fmt.Sprintf("read node %q", node.Node)
 	if apierrors.IsUnavailable(err) {
-		framework.AddWarning(diags, action, err)
+		explain.AddWarning(diags, action, err)
 		return m
 	}
-	framework.AddError(diags, action, err)
+	explain.AddError(diags, action, err)
 	return m
 }
 

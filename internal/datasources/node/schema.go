@@ -8,15 +8,15 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/datasource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/computed"
+	"terraform-provider-proxmox/internal/tfbase/computed"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // Schema describes the data source.
 func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	attributes := nodeAttributes()
 	attributes["name"] = schema.StringAttribute{
-		Required: true, Validators: []validator.String{framework.NodeName()},
+		Required: true, Validators: []validator.String{validators.NodeName()},
 		MarkdownDescription: "The node's name.",
 	}
 	resp.Schema = schema.Schema{

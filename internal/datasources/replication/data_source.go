@@ -9,18 +9,18 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
-type dataSource struct{ framework.DataSourceBase }
+type dataSource struct{ tfbase.DataSourceBase }
 
 var _ datasource.DataSourceWithConfigure = (*dataSource)(nil)
 
 // NewDataSource returns the data source proxmox_replication.
 func NewDataSource() datasource.DataSource {
-	return &dataSource{framework.DataSourceBase{Name: "replication"}}
+	return &dataSource{tfbase.DataSourceBase{Name: "replication"}}
 }
 
 // Read reads the jobs and judges them.

@@ -7,8 +7,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/datasource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/computed"
+	"terraform-provider-proxmox/internal/tfbase/computed"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // Schema describes the data source.
@@ -17,10 +17,10 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 		MarkdownDescription: "Lists storage replication jobs, and whether their replicas are up to date.\n\n" +
 			"The lag is the age of the last sync, not of the data. Jobs of guests that the token may not read (VM.Audit) are omitted.",
 		Attributes: map[string]schema.Attribute{
-			"vmid": schema.Int64Attribute{Optional: true, Validators: []validator.Int64{framework.VMID()}, MarkdownDescription: "Only jobs of the guest with this id."},
+			"vmid": schema.Int64Attribute{Optional: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: "Only jobs of the guest with this id."},
 			"job":  schema.StringAttribute{Optional: true, MarkdownDescription: "Only this job, such as `101-0`."},
 			"max_lag": schema.StringAttribute{
-				Optional: true, Validators: []validator.String{framework.Duration()},
+				Optional: true, Validators: []validator.String{validators.Duration()},
 				MarkdownDescription: "The maximum age of a replica that counts as ready, such as `5m`. Defaults to no limit.",
 			},
 			"ready": computed.Bool("Whether there are jobs and all of them are ready."),

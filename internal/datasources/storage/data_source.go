@@ -9,17 +9,18 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-type dataSource struct{ framework.DataSourceBase }
+type dataSource struct{ tfbase.DataSourceBase }
 
 var _ datasource.DataSourceWithConfigure = (*dataSource)(nil)
 
 // NewDataSource returns the data source proxmox_storage.
 func NewDataSource() datasource.DataSource {
-	return &dataSource{framework.DataSourceBase{Name: "storage"}}
+	return &dataSource{tfbase.DataSourceBase{Name: "storage"}}
 }
 
 // Read reads the storage and what is on it.
@@ -32,7 +33,7 @@ func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 	defer cancel()
 
 	if err := read(ctx, d.Client(&resp.Diagnostics), &state); err != nil {
-		framework.AddError(&resp.Diagnostics, fmt.Sprintf("read storage %q on node %q", state.Name, state.Node), err)
+		explain.AddError(&resp.Diagnostics, fmt.Sprintf("read storage %q on node %q", state.Name, state.Node), err)
 		return
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)

@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/datasource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/computed"
+	"terraform-provider-proxmox/internal/tfbase/computed"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // contents are PVE's kinds of content (its format pve-storage-content).
@@ -21,11 +21,11 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 		MarkdownDescription: "Reads a storage on one node: its content types, capacity and volumes.",
 		Attributes: map[string]schema.Attribute{
 			"name": schema.StringAttribute{
-				Required: true, Validators: []validator.String{framework.StorageName()},
+				Required: true, Validators: []validator.String{validators.StorageName()},
 				MarkdownDescription: "The storage's name.",
 			},
 			"node": schema.StringAttribute{
-				Optional: true, Computed: true, Validators: []validator.String{framework.NodeName()},
+				Optional: true, Computed: true, Validators: []validator.String{validators.NodeName()},
 				MarkdownDescription: "The node to read the storage on. Defaults to the provider's `defaults.node`.",
 			},
 			"content": schema.StringAttribute{

@@ -11,17 +11,18 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-type dataSource struct{ framework.DataSourceBase }
+type dataSource struct{ tfbase.DataSourceBase }
 
 var _ datasource.DataSourceWithConfigure = (*dataSource)(nil)
 
 // NewDataSource returns the data source proxmox_template.
 func NewDataSource() datasource.DataSource {
-	return &dataSource{framework.DataSourceBase{Name: "template"}}
+	return &dataSource{tfbase.DataSourceBase{Name: "template"}}
 }
 
 // Read finds the template.
@@ -41,7 +42,7 @@ func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 		return
 	}
 	if err != nil {
-		framework.AddError(&resp.Diagnostics, fmt.Sprintf("find %s", w), err)
+		explain.AddError(&resp.Diagnostics, fmt.Sprintf("find %s", w), err)
 		return
 	}
 	state := fromConfig(config, storages(ctx, client, config.Node, &resp.Diagnostics))
@@ -71,6 +72,6 @@ func request(ctx context.Context, req datasource.ReadRequest, diags *diag.Diagno
 
 func storages(ctx context.Context, client *proxmox.Client, node string, diags *diag.Diagnostics) []proxmox.NodeStorage {
 	list, err := client.View.Storages(ctx, node)
-	framework.AddError(diags, fmt.Sprintf("list the storages of node %q", node), err)
+	explain.AddError(diags, fmt.Sprintf("list the storages of node %q", node), err)
 	return list
 }

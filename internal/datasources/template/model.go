@@ -3,7 +3,7 @@ package template
 import (
 	"slices"
 
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )

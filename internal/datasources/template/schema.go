@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/computed"
+	"terraform-provider-proxmox/internal/tfbase/computed"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // Schema describes the data source.
@@ -23,18 +23,18 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 			"vmid": schema.Int64Attribute{
 				Optional: true, Computed: true,
 				Validators: []validator.Int64{
-					framework.VMID(),
+					validators.VMID(),
 					int64validator.AtLeastOneOf(path.MatchRoot("vmid"), path.MatchRoot("name"), path.MatchRoot("with_tags")),
 					int64validator.ConflictsWith(path.MatchRoot("name"), path.MatchRoot("with_tags"), path.MatchRoot("most_recent")),
 				},
 				MarkdownDescription: "The template's VMID. Set this, or `name`, `with_tags` or both.",
 			},
 			"name": schema.StringAttribute{
-				Optional: true, Computed: true, Validators: []validator.String{framework.DNSName()},
+				Optional: true, Computed: true, Validators: []validator.String{validators.DNSName()},
 				MarkdownDescription: "The template's name. Set this, `with_tags` or both, or `vmid`.",
 			},
 			"node": schema.StringAttribute{
-				Optional: true, Computed: true, Validators: []validator.String{framework.NodeName()},
+				Optional: true, Computed: true, Validators: []validator.String{validators.NodeName()},
 				MarkdownDescription: "The node that the template is on. If set, only that node's templates are searched: a name may occur once on each node.",
 			},
 			"with_tags": schema.SetAttribute{

@@ -10,10 +10,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/objects"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 var acl = objects.Kind{
@@ -26,7 +26,7 @@ var acl = objects.Kind{
 		{
 			Name: "path", Key: "path", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
 			Form: settings.Text{
-				Validators: []validator.String{framework.AccessPath()},
+				Validators: []validator.String{validators.AccessPath()},
 				Formats:    []settings.Format{settings.Matching(`[\w./-]+`, "a path of ASCII letters, digits, dots, hyphens, underscores and slashes")},
 			},
 			Doc: "The path on which the role is granted, such as `/`, `/vms/100`, `/pool/web`, `/storage/local` or `/nodes/pve1`.",
@@ -37,7 +37,7 @@ var acl = objects.Kind{
 		},
 		{
 			Name: "principal", Key: "principal", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
-			Form: settings.Text{Stored: userIDs, Formats: []settings.Format{userIDBytes}, Validators: []validator.String{framework.Principal()}},
+			Form: settings.Text{Stored: userIDs, Formats: []settings.Format{userIDBytes}, Validators: []validator.String{validators.Principal()}},
 			Doc:  "Who is granted the role: a user such as `ann@pve`, a token such as `ann@pve!ci`, or a group such as `@ops`.",
 		},
 		{

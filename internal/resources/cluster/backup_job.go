@@ -13,10 +13,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/objects"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 var backupJob = objects.Kind{
@@ -32,7 +32,7 @@ var backupJob = objects.Kind{
 		Settings: []settings.Setting{
 			{
 				Name: "id", Key: "id", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
-				Form: settings.Text{Validators: []validator.String{framework.ConfigName()}}, Doc: "The job's id, such as `nightly`.",
+				Form: settings.Text{Validators: []validator.String{validators.ConfigName()}}, Doc: "The job's id, such as `nightly`.",
 			},
 			{
 				Name: "schedule", Key: "schedule", Place: settings.Whole{}, Source: settings.Required, Form: calendarEvent,
@@ -40,17 +40,17 @@ var backupJob = objects.Kind{
 			},
 			{
 				Name: "storage", Key: "storage", Place: settings.Whole{}, Source: settings.Required,
-				Form: settings.Text{Validators: []validator.String{framework.StorageName()}}, Doc: "The storage for the backups.",
+				Form: settings.Text{Validators: []validator.String{validators.StorageName()}}, Doc: "The storage for the backups.",
 			},
 			{Name: "all", Key: "all", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether to back up all guests, including those created later."},
 			{Name: "exclude", Key: "exclude", Place: settings.Whole{}, Form: settings.Integers{}, Doc: "The VMIDs of guests to exclude from `all`."},
 			{
 				Name: "pool", Key: "pool", Place: settings.Whole{}, Doc: "The pool whose guests are backed up.",
-				Form: settings.Text{Validators: []validator.String{framework.PoolName()}},
+				Form: settings.Text{Validators: []validator.String{validators.PoolName()}},
 			},
 			{Name: "guests", Key: "vmid", Place: settings.Whole{}, Form: settings.Integers{}, Doc: "The VMIDs of the guests to back up."},
 			{
-				Name: "node", Key: "node", Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{framework.NodeName()}},
+				Name: "node", Key: "node", Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{validators.NodeName()}},
 				Doc: "Restricts the job to the guests on this node.",
 			},
 			{Name: "enabled", Key: "enabled", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Doc: "Whether the job is enabled."},
@@ -83,7 +83,7 @@ var backupJob = objects.Kind{
 				Name: "fleecing", Doc: "Backup fleecing: VMs buffer changed blocks on a fast storage during a backup, so that a slow backup storage does not slow them down.",
 				Settings: []settings.Setting{
 					{Name: "enabled", Key: "fleecing", Place: settings.Prop{Name: "enabled"}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether fleecing is enabled."},
-					{Name: "storage", Key: "fleecing", Place: settings.Prop{Name: "storage"}, Form: settings.Text{Validators: []validator.String{framework.StorageName()}}, Doc: "The storage for the fleecing images, preferably a fast local one. Required with `enabled`."},
+					{Name: "storage", Key: "fleecing", Place: settings.Prop{Name: "storage"}, Form: settings.Text{Validators: []validator.String{validators.StorageName()}}, Doc: "The storage for the fleecing images, preferably a fast local one. Required with `enabled`."},
 				},
 			},
 		},

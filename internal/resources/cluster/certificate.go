@@ -19,12 +19,12 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/objects"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/textfile"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 var certificate = objects.Kind{
@@ -50,7 +50,7 @@ var certificate = objects.Kind{
 				Settings: []settings.Setting{
 					{Name: "certificate", Source: settings.Local, Form: settings.Text{Validators: []validator.String{certificateAlone}}, Doc: "The certificate in PEM, with the chain that leads to its authority and without its key. Required."},
 					{
-						Name: "private_key_wo", Key: "key", Place: settings.Whole{}, Source: settings.Secret, Form: settings.Text{Validators: []validator.String{framework.PrivateKey()}},
+						Name: "private_key_wo", Key: "key", Place: settings.Whole{}, Source: settings.Secret, Form: settings.Text{Validators: []validator.String{validators.PrivateKey()}},
 						Doc: "Its private key in PEM, without a passphrase, write-only: it is not stored in the state or the plan. It is sent with a new resource and when `private_key_wo_version` changes.",
 					},
 					{Name: "private_key_wo_version", Source: settings.Local, Form: settings.Integer{}, Doc: "Change it to send `private_key_wo` again, such as with a certificate that has a new key."},
@@ -74,7 +74,7 @@ var certificate = objects.Kind{
 	},
 }
 
-var certificateAlone = framework.NoPrivateKey("Give the certificates alone here, since this attribute is shown in plans and stored in the state. " +
+var certificateAlone = validators.NoPrivateKey("Give the certificates alone here, since this attribute is shown in plans and stored in the state. " +
 	"A file with both can be given as private_key_wo.")
 
 var certificateDomain = settings.Group{Settings: []settings.Setting{

@@ -9,10 +9,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/objects"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // theCluster identifies what there is once.
@@ -40,7 +40,7 @@ var clusterOptions = objects.Kind{
 			option("mac_prefix", settings.Text{Stored: settings.NotEmpty, Fold: strings.ToUpper, Formats: []settings.Format{macPrefix}}, "The prefix of generated MAC addresses. Defaults to `BC:24:11`."),
 			option("max_workers", settings.Integer{Least: 1}, "How many guests a bulk action on a node, such as migrating or stopping all, handles at once."),
 			{
-				Name: "registered_tags", Key: "registered-tags", Place: settings.Whole{}, Form: settings.TextSet{Spelling: settings.TagList, Validators: []validator.Set{setvalidator.ValueStringsAre(framework.Tag())}},
+				Name: "registered_tags", Key: "registered-tags", Place: settings.Whole{}, Form: settings.TextSet{Spelling: settings.TagList, Validators: []validator.Set{setvalidator.ValueStringsAre(validators.Tag())}},
 				Doc: "Tags that only users with `Sys.Modify` on `/` can set on guests.",
 			},
 		},
@@ -48,8 +48,8 @@ var clusterOptions = objects.Kind{
 			{Name: "migration", Doc: "How guests are migrated.", Settings: transport("migration", "")},
 			{Name: "replication", Doc: "How volumes are replicated, from PVE 9 on.", Settings: transport("replication", "9.0")},
 			{Name: "next_id", Doc: "The range from which Proxmox VE suggests VMIDs. The provider uses its own `vmid_range` instead.", Settings: []settings.Setting{
-				property("next-id", "lower", settings.Integer{Least: framework.MinVMID}, "The lowest VMID, inclusive. Defaults to `100`."),
-				property("next-id", "upper", settings.Integer{Least: framework.MinVMID}, "The upper limit, exclusive. Defaults to `1000000`."),
+				property("next-id", "lower", settings.Integer{Least: validators.MinVMID}, "The lowest VMID, inclusive. Defaults to `100`."),
+				property("next-id", "upper", settings.Integer{Least: validators.MinVMID}, "The upper limit, exclusive. Defaults to `1000000`."),
 			}},
 			{Name: "ha", Doc: "Settings of the HA manager.", Settings: []settings.Setting{
 				property("ha", "shutdown_policy", settings.Choice("freeze", "failover", "conditional", "migrate"), "What happens to HA-managed guests when their node shuts down. Defaults to `conditional`."),

@@ -11,7 +11,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
-	"terraform-provider-proxmox/internal/framework/objects"
+	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/provider"
 	"terraform-provider-proxmox/internal/proxmox"

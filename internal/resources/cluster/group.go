@@ -6,10 +6,10 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/objects"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 var group = objects.Kind{
@@ -21,7 +21,7 @@ var group = objects.Kind{
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "name", Key: "groupid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
-			Form: settings.Text{Validators: []validator.String{framework.GroupName()}}, Doc: "The group's name.",
+			Form: settings.Text{Validators: []validator.String{validators.GroupName()}}, Doc: "The group's name.",
 		},
 		{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: userText, Doc: "What the group is for."},
 	}},

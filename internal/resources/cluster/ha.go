@@ -16,10 +16,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/objects"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 var haRule = objects.Kind{
@@ -113,14 +113,14 @@ func guestsOfHAGroup(ctx context.Context, c *objects.Change) ([]string, error) {
 func haName(key, doc string) settings.Setting {
 	return settings.Setting{
 		Name: "name", Key: key, Place: settings.Whole{}, Source: settings.Required, Fixed: true,
-		Form: settings.Text{Validators: []validator.String{framework.ConfigName()}}, Doc: doc,
+		Form: settings.Text{Validators: []validator.String{validators.ConfigName()}}, Doc: doc,
 	}
 }
 
 func haNodes(doc string) settings.Setting {
 	return settings.Setting{
 		Name: "nodes", Key: "nodes", Place: settings.Whole{}, Doc: doc,
-		Form: settings.Priorities{Validators: []validator.Map{mapvalidator.SizeAtLeast(1), mapvalidator.KeysAre(framework.NodeName())}},
+		Form: settings.Priorities{Validators: []validator.Map{mapvalidator.SizeAtLeast(1), mapvalidator.KeysAre(validators.NodeName())}},
 	}
 }
 

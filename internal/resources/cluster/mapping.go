@@ -8,10 +8,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/objects"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 const pciMappingsPath = "/cluster/mapping/pci"
@@ -63,11 +63,11 @@ const pciAddress = `[a-f0-9]{4,}:[a-f0-9]{2}:[a-f0-9]{2}(\.[a-f0-9])?`
 // mappingSettings are those of a mapping of some things, which each node has.
 func mappingSettings(name, doc string, of ...settings.Setting) []settings.Setting {
 	node := part("node", "node", "The node that has it.")
-	node.Form = settings.Text{Validators: []validator.String{framework.NodeName()}}
+	node.Form = settings.Text{Validators: []validator.String{validators.NodeName()}}
 	return []settings.Setting{
 		{
 			Name: "name", Key: "id", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
-			Form: settings.Text{Validators: []validator.String{framework.ConfigName()}}, Doc: "The mapping's name.",
+			Form: settings.Text{Validators: []validator.String{validators.ConfigName()}}, Doc: "The mapping's name.",
 		},
 		{Name: "comment", Key: "description", Place: settings.Whole{}, Form: settings.Text{Stored: settings.OneLine | settings.Latin1}, Doc: "A comment."},
 		{Name: name, Key: "map", Place: settings.Whole{}, Source: settings.Required, Form: settings.Items{Of: &settings.Group{Settings: append([]settings.Setting{node}, of...)}, Validators: atLeastOne}, Doc: doc},

@@ -12,10 +12,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/objects"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // mappingUse says how VMs name a kind of mapping.
@@ -148,7 +148,7 @@ func verifyPCIMapping(ctx context.Context, c *objects.Change) {
 			continue
 		}
 		all, err := c.Client.View.List(ctx, pciMappingsPath, nil, url.Values{"check-node": {node}})
-		framework.AddWarning(c.Diags, "check the PCI mappings on node "+node, err)
+		explain.AddWarning(c.Diags, "check the PCI mappings on node "+node, err)
 		at := slices.IndexFunc(all, func(each proxmox.Object) bool { return each["id"] == name })
 		if at < 0 {
 			continue

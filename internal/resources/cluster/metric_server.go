@@ -7,9 +7,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/objects"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 var metricServer = objects.Kind{
@@ -24,7 +24,7 @@ var metricServer = objects.Kind{
 		Settings: []settings.Setting{
 			{
 				Name: "name", Key: "id", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
-				Form: settings.Text{Validators: []validator.String{framework.ConfigName()}}, Doc: "The metric server's name.",
+				Form: settings.Text{Validators: []validator.String{validators.ConfigName()}}, Doc: "The metric server's name.",
 			},
 			{Name: "server", Key: "server", Place: settings.Whole{}, Source: settings.Required, Form: formatted(settings.OneLine, hostAddress), Doc: "Name or address of the server."},
 			{Name: "port", Key: "port", Place: settings.Whole{}, Source: settings.Required, Form: settings.Integer{Least: 1, Most: 65535}, Doc: "The server's port: usually 2003 for Graphite, 8089 (UDP) or 8086 (HTTP) for InfluxDB, and 4318 for OpenTelemetry."},

@@ -8,12 +8,12 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // moment is a time, of which PVE has the seconds since 1970, and 0 for never.
-var moment = momentForm{settings.Text{Validators: []validator.String{framework.Time()}}}
+var moment = momentForm{settings.Text{Validators: []validator.String{validators.Time()}}}
 
 // never is what holds where no time is set.
 var never = types.StringValue("")

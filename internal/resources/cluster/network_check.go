@@ -11,10 +11,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/objects"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // checkInterface refuses what Proxmox VE would reject or drop, and what would cut the node off.
@@ -35,7 +35,7 @@ func checkInterface(ctx context.Context, c *objects.Change) {
 	}
 	network, err := c.Client.View.NetworkConfig(ctx, node)
 	if err != nil {
-		framework.AddError(c.Diags, "read the network of node "+node, err)
+		explain.AddError(c.Diags, "read the network of node "+node, err)
 		return
 	}
 	checkNeighbours(c, network)
@@ -208,7 +208,7 @@ func warnOfBridgeUsers(ctx context.Context, c *objects.Change) {
 	zones, err := namesWhere(ctx, c.Client, zonesPath, "SDN zone", "zone", func(zone proxmox.Object) bool {
 		return zone["bridge"] == name && (zone["nodes"] == "" || slices.Contains(strings.Split(zone["nodes"], ","), node))
 	})
-	framework.AddWarning(c.Diags, "check which SDN zones use "+bridge, err)
+	explain.AddWarning(c.Diags, "check which SDN zones use "+bridge, err)
 	if len(zones) > 0 {
 		c.Diags.AddWarning(summary, fmt.Sprintf("The %s is used by %s. Their VNets stop working on this node. Move them to another bridge first.", bridge, objects.Listed(zones)))
 	}

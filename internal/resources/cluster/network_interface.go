@@ -14,10 +14,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/objects"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 var networkInterface = objects.Kind{
@@ -65,8 +65,8 @@ var networkInterface = objects.Kind{
 			},
 		},
 		Groups: []*settings.Group{
-			addressGroup("ipv4", "", "10.0.0.2/24", framework.IPv4CIDR(), framework.IPv4()),
-			addressGroup("ipv6", "6", "2a01:4f8::2/64", framework.IPv6CIDR(), framework.IPv6()),
+			addressGroup("ipv4", "", "10.0.0.2/24", validators.IPv4CIDR(), validators.IPv4()),
+			addressGroup("ipv6", "6", "2a01:4f8::2/64", validators.IPv6CIDR(), validators.IPv6()),
 			{
 				Name: "bridge", Doc: "A Linux bridge, to which guests are attached.",
 				Settings: []settings.Setting{
@@ -149,7 +149,7 @@ var interfaceName = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9_]{1,14}(\.\d{1,4})?$
 // nodeSetting names the node of what each node has.
 var nodeSetting = settings.Setting{
 	Name: "node", Key: "node", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
-	Form: settings.Text{Validators: []validator.String{framework.NodeName()}}, Doc: "The node.",
+	Form: settings.Text{Validators: []validator.String{validators.NodeName()}}, Doc: "The node.",
 }
 
 var (

@@ -9,10 +9,10 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/objects"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // harmless attributes of an interface have no part in what goes over it.
@@ -46,7 +46,7 @@ func refuseLockoutByDeletion(ctx context.Context, c *objects.Change) {
 	node := c.State.Text("node")
 	network, err := c.Client.View.NetworkConfig(ctx, node)
 	if err != nil {
-		framework.AddError(c.Diags, "read the network of node "+node, err)
+		explain.AddError(c.Diags, "read the network of node "+node, err)
 		return
 	}
 	if link, is := vitalInterfaces(ctx, c, node, network)[c.State.Text("name")]; is {
@@ -85,7 +85,7 @@ func (l lifeline) refuse(c *objects.Change, node, lead string) {
 func vitalInterfaces(ctx context.Context, c *objects.Change, node string, network proxmox.NetworkConfig) map[string]lifeline {
 	addresses, err := vitalAddresses(ctx, c.Client, node)
 	if err != nil {
-		framework.AddError(c.Diags, "find out how the provider and the cluster reach node "+node, err)
+		explain.AddError(c.Diags, "find out how the provider and the cluster reach node "+node, err)
 		return nil
 	}
 	found := map[string]lifeline{}

@@ -9,11 +9,11 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/objects"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // guestUse says how guests refer to an object. PVE deletes a bridge, a VNet or a mapping
@@ -81,7 +81,7 @@ func (u guestUse) guests(ctx context.Context, client *proxmox.Client) ([]string,
 // warn adds a warning that names the guests with the use, and says what happens to them.
 func (u guestUse) warn(ctx context.Context, c *objects.Change, summary, object, outcome string) {
 	guests, err := u.guests(ctx, c.Client)
-	framework.AddWarning(c.Diags, "check which guests use "+object, err)
+	explain.AddWarning(c.Diags, "check which guests use "+object, err)
 	if len(guests) > 0 {
 		c.Diags.AddWarning(summary, fmt.Sprintf("These guests use %s: %s. %s", object, objects.Listed(guests), outcome))
 	}

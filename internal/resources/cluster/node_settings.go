@@ -14,10 +14,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/objects"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 var nodeSettings = objects.Kind{
@@ -35,7 +35,7 @@ var nodeSettings = objects.Kind{
 		Settings: []settings.Setting{
 			{
 				Name: "node", Key: "node", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
-				Form: settings.Text{Validators: []validator.String{framework.NodeName()}}, Doc: "The node's name.",
+				Form: settings.Text{Validators: []validator.String{validators.NodeName()}}, Doc: "The node's name.",
 			},
 			{
 				Name: "timezone", Key: "timezone", Place: settings.Whole{}, Kept: true, Doc: "The time zone, such as `Europe/Berlin`.",
@@ -50,15 +50,15 @@ var nodeSettings = objects.Kind{
 			{Name: "dns", Doc: "The node's DNS settings.", Settings: []settings.Setting{
 				{
 					Name: "servers", Key: "dns", Place: settings.Whole{}, Kept: true, Doc: "The name servers' addresses, three at most, in their order.",
-					Form: settings.TextList{Spelling: settings.BlankList, Validators: []validator.List{listvalidator.SizeBetween(1, 3), listvalidator.UniqueValues(), listvalidator.ValueStringsAre(framework.IP())}},
+					Form: settings.TextList{Spelling: settings.BlankList, Validators: []validator.List{listvalidator.SizeBetween(1, 3), listvalidator.UniqueValues(), listvalidator.ValueStringsAre(validators.IP())}},
 				},
-				{Name: "search_domain", Key: "search", Place: settings.Whole{}, Kept: true, Form: settings.Text{Validators: []validator.String{framework.DNSName()}}, Doc: "The DNS search domain."},
+				{Name: "search_domain", Key: "search", Place: settings.Whole{}, Kept: true, Form: settings.Text{Validators: []validator.String{validators.DNSName()}}, Doc: "The DNS search domain."},
 			}},
 			{Name: "options", Doc: "The node's options (System > Options).", Settings: []settings.Setting{
 				{Name: "description", Key: "description", Place: settings.Whole{}, Form: formatted(settings.NotZero, settings.AtMost(64<<10)), Doc: "The node's notes."},
 				{
 					Name: "wake_on_lan_mac", Key: "wakeonlan", Place: settings.Prop{Name: "mac", Bare: true, Alone: true}, Doc: "The MAC address for Wake-on-LAN.",
-					Form: settings.Text{Fold: strings.ToUpper, Validators: []validator.String{framework.MAC()}},
+					Form: settings.Text{Fold: strings.ToUpper, Validators: []validator.String{validators.MAC()}},
 				},
 				{
 					Name: "start_delay_seconds", Key: "startall-onboot-delay", Place: settings.Whole{}, Form: settings.Integer{Most: 300},

@@ -13,11 +13,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/objects"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 var notificationTarget = objects.Kind{
@@ -85,7 +85,7 @@ func notificationSettings() []settings.Setting {
 	return []settings.Setting{
 		{
 			Name: "name", Key: "name", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Doc: "Its name, of at most 32 characters.",
-			Form: settings.Text{Formats: []settings.Format{settings.AtMost(mostNotificationName)}, Validators: []validator.String{framework.ConfigName()}},
+			Form: settings.Text{Formats: []settings.Format{settings.AtMost(mostNotificationName)}, Validators: []validator.String{validators.ConfigName()}},
 		},
 		notificationText("comment", "comment", "A comment: one line of at most 128 characters.", settings.AtMost(mostNotificationComment)),
 		{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether it is enabled."},

@@ -7,13 +7,13 @@ import (
 	"strings"
 	"unicode"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/objects"
-	"terraform-provider-proxmox/internal/framework/settings"
-	"terraform-provider-proxmox/internal/proxmox"
-
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // reserved are the pools in which the provider keeps ids from being used again.
@@ -29,7 +29,7 @@ var pool = objects.Kind{
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "name", Key: "poolid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
-			Form: settings.Text{Validators: []validator.String{framework.PoolName()}},
+			Form: settings.Text{Validators: []validator.String{validators.PoolName()}},
 			Doc:  "The pool's name. A nested pool is named with its parents, such as `prod/web`, up to three levels deep.",
 		},
 		{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: userText, Doc: "What the pool is for."},

@@ -7,9 +7,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/objects"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 var realm = objects.Kind{
@@ -22,7 +22,7 @@ var realm = objects.Kind{
 		Settings: []settings.Setting{
 			{
 				Name: "name", Key: "realm", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
-				Form: settings.Text{Formats: []settings.Format{settings.AtMost(32)}, Validators: []validator.String{framework.RealmName()}}, Doc: "The realm's name, which follows the @ of its users.",
+				Form: settings.Text{Formats: []settings.Format{settings.AtMost(32)}, Validators: []validator.String{validators.RealmName()}}, Doc: "The realm's name, which follows the @ of its users.",
 			},
 			{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: formatted(settings.Comment, settings.AtMost(4096)), Doc: "The description shown in the login dialog."},
 			{Name: "default", Key: "default", Place: settings.Whole{}, Absent: types.BoolValue(false), Form: settings.Boolean{}, Doc: "Whether the login dialog preselects this realm instead of any other."},

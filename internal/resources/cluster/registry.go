@@ -1,5 +1,5 @@
 // Package cluster has the resources of what stands around guests: a file of settings for
-// each kind. What they do is internal/framework/objects.
+// each kind. What they do is internal/engine/objects.
 package cluster
 
 import (
@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/list"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
-	"terraform-provider-proxmox/internal/framework/objects"
+	"terraform-provider-proxmox/internal/engine/objects"
 )
 
 // kinds are all there are, a line for each.

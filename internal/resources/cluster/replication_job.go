@@ -15,11 +15,12 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/objects"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 var replicationJob = objects.Kind{
@@ -34,7 +35,7 @@ var replicationJob = objects.Kind{
 			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[1-9][0-9]{2,8}-[0-9]{1,9}$`), `must be a guest's id and a number, such as "110-0"`)}},
 		},
 		{
-			Name: "target", Key: "target", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{Validators: []validator.String{framework.NodeName()}},
+			Name: "target", Key: "target", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{Validators: []validator.String{validators.NodeName()}},
 			Doc: "The node to replicate to. Migrations make Proxmox VE swap the targets of a guest's jobs: there is no diff while the guest is on this node, or any of its jobs has it as target.",
 		},
 		{Name: "schedule", Key: "schedule", Place: settings.Whole{}, Form: calendarEvent, Absent: types.StringValue("*/15"), Doc: "The replication schedule, as a calendar event such as `*/5` or `mon..fri 22:00`."},
@@ -54,7 +55,7 @@ func keepTarget(ctx context.Context, c *objects.Change) {
 		return
 	}
 	jobs, err := c.Client.View.ReplicationJobs(ctx)
-	framework.AddError(c.Diags, "list the replication jobs", err)
+	explain.AddError(c.Diags, "list the replication jobs", err)
 	listed, _, _ := c.Client.View.Guest(ctx, guest[0]) // A token that may not see it still has the job's source.
 	if wanted == cmp.Or(listed.Node, c.State.Text("source")) || slices.ContainsFunc(jobs, func(job proxmox.ReplicationJob) bool {
 		return int(job.Guest) == guest[0] && job.Target == wanted && job.Removing == ""

@@ -9,10 +9,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/objects"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 var role = objects.Kind{
@@ -25,7 +25,7 @@ var role = objects.Kind{
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "name", Key: "roleid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
-			Form: settings.Text{Validators: []validator.String{framework.RoleName()}}, Doc: "The role's name.",
+			Form: settings.Text{Validators: []validator.String{validators.RoleName()}}, Doc: "The role's name.",
 		},
 		{
 			Name: "privileges", Key: "privs", Place: settings.Whole{}, Source: settings.Required, Absent: settings.TextSetOf(),

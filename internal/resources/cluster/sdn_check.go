@@ -12,11 +12,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/objects"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 const (
@@ -99,7 +99,7 @@ func checkZone(ctx context.Context, c *objects.Change) {
 		return
 	}
 	vnets, err := vnetsOf(ctx, c.Client, "", name)
-	framework.AddWarning(c.Diags, "check what uses SDN zone "+name, err)
+	explain.AddWarning(c.Diags, "check what uses SDN zone "+name, err)
 	if dropped := leftOut(c); dropped != nil && len(vnets) > 0 {
 		use := attachedTo(vnets...)
 		use.onNode = dropped
@@ -111,7 +111,7 @@ func checkZone(ctx context.Context, c *objects.Change) {
 	var subnets []string
 	for _, vnet := range vnets {
 		found, err := subnetsOf(ctx, c.Client, vnet)
-		framework.AddWarning(c.Diags, "check what uses VNet "+vnet, err)
+		explain.AddWarning(c.Diags, "check what uses VNet "+vnet, err)
 		subnets = append(subnets, found...)
 	}
 	warnOfSubnets(c, subnets, "change the IPAM of zone "+name, "proxmox_sdn_zone.<name>.ipam")
@@ -202,7 +202,7 @@ func checkVNet(ctx context.Context, c *objects.Change) {
 		return
 	}
 	subnets, err := subnetsOf(ctx, c.Client, name)
-	framework.AddWarning(c.Diags, "check what uses VNet "+name, err)
+	explain.AddWarning(c.Diags, "check what uses VNet "+name, err)
 	if moves {
 		warnOfSubnets(c, subnets, "move VNet "+name+" to another zone", "proxmox_sdn_vnet.<name>.zone")
 	}

@@ -11,11 +11,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/objects"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 var sdnSubnet = objects.Kind{
@@ -28,7 +28,7 @@ var sdnSubnet = objects.Kind{
 		{Name: "vnet", Key: "vnet", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{Validators: []validator.String{shortName}}, Doc: "The `proxmox_sdn_vnet` that the subnet belongs to."},
 		{Name: "cidr", Key: "cidr", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{}, Doc: "The subnet in CIDR notation, such as `10.10.0.0/24`."},
 		{
-			Name: "gateway", Key: "gateway", Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{framework.IP()}},
+			Name: "gateway", Key: "gateway", Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{validators.IP()}},
 			Doc: "The guests' gateway. In simple and EVPN zones the nodes take this address.",
 		},
 		{
@@ -39,14 +39,14 @@ var sdnSubnet = objects.Kind{
 			Name: "dns_zone_prefix", Key: "dnszoneprefix", Place: settings.Whole{}, Form: settings.Text{Formats: []settings.Format{settings.Matching(hostName, "a DNS name")}},
 			Doc: "A prefix for the zone's domain in the DNS names of guests.",
 		},
-		{Name: "dhcp_dns_server", Key: "dhcp-dns-server", Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{framework.IP()}}, Doc: "The DNS server that DHCP announces to guests."},
+		{Name: "dhcp_dns_server", Key: "dhcp-dns-server", Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{validators.IP()}}, Doc: "The DNS server that DHCP announces to guests."},
 		{Name: "dhcp_ranges", Key: "dhcp-range", Place: settings.Whole{}, Form: settings.Items{Of: &dhcpRange}, Doc: "The address ranges that DHCP assigns."},
 	}},
 }
 
 var dhcpRange = settings.Group{Settings: []settings.Setting{
-	{Name: "first", Place: settings.Prop{Name: "start-address"}, Source: settings.Required, Form: settings.Text{Validators: []validator.String{framework.IP()}}, Doc: "The first address."},
-	{Name: "last", Place: settings.Prop{Name: "end-address"}, Source: settings.Required, Form: settings.Text{Validators: []validator.String{framework.IP()}}, Doc: "The last address."},
+	{Name: "first", Place: settings.Prop{Name: "start-address"}, Source: settings.Required, Form: settings.Text{Validators: []validator.String{validators.IP()}}, Doc: "The first address."},
+	{Name: "last", Place: settings.Prop{Name: "end-address"}, Source: settings.Required, Form: settings.Text{Validators: []validator.String{validators.IP()}}, Doc: "The last address."},
 }}
 
 const (

@@ -12,10 +12,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/objects"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/textfile"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 const storagesPath = "/storage"
@@ -33,7 +33,7 @@ var storage = objects.Kind{
 		Settings: []settings.Setting{
 			{
 				Name: "name", Key: "storage", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
-				Form: settings.Text{Validators: []validator.String{framework.StorageName()}}, Doc: "The storage's name.",
+				Form: settings.Text{Validators: []validator.String{validators.StorageName()}}, Doc: "The storage's name.",
 			},
 			{
 				Name: "content", Key: "content", Place: settings.Whole{}, Kept: true,

@@ -14,11 +14,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/objects"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/textfile"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // storageType is what the plugin of a type of storage accepts.
@@ -133,7 +133,7 @@ func adoptBase(ctx context.Context, c *objects.Change) {
 		return
 	}
 	found, err := c.Current(ctx)
-	framework.AddError(c.Diags, "read the base of storage "+c.State.Text("name"), err)
+	explain.AddError(c.Diags, "read the base of storage "+c.State.Text("name"), err)
 	if found["base"] == settings.TextOf(planned["base"]) {
 		held["base"] = planned["base"]
 		c.State.Values["lvm"] = types.ObjectValueMust(c.State.Values["lvm"].(types.Object).AttributeTypes(ctx), held)
@@ -215,7 +215,7 @@ func refuseErasingKey(ctx context.Context, c *objects.Change) {
 	}
 	name := c.State.Text("name")
 	found, err := c.Current(ctx)
-	framework.AddError(c.Diags, "check whether storage "+name+" has an encryption key", err)
+	explain.AddError(c.Diags, "check whether storage "+name+" has an encryption key", err)
 	if found["encryption-key"] == "" {
 		return
 	}
@@ -240,14 +240,14 @@ func warnOfStorageDeletion(ctx context.Context, c *objects.Change) {
 	warnOfRights(ctx, c, "storage", func(line proxmox.Object) bool { return line["path"] == "/storage/"+name })
 
 	pools, err := poolsWith(ctx, c.Client, name)
-	framework.AddWarning(c.Diags, "check which pools have storage "+name, err)
+	explain.AddWarning(c.Diags, "check which pools have storage "+name, err)
 	if len(pools) > 0 {
 		c.Diags.AddWarning("Deleting a storage that is in pools", fmt.Sprintf("Proxmox VE removes storage %s from these pools: %s. "+
 			"Whoever has access to it through a pool loses that, and a new storage of the same name has to be added again.", name, objects.Listed(pools)))
 	}
 	if c.Plan.Text("name") != name {
 		jobs, err := namesWhere(ctx, c.Client, "/cluster/backup", "", "id", func(job proxmox.Object) bool { return job["storage"] == name })
-		framework.AddWarning(c.Diags, "check which backup jobs use storage "+name, err)
+		explain.AddWarning(c.Diags, "check which backup jobs use storage "+name, err)
 		if len(jobs) > 0 {
 			c.Diags.AddWarning("Deleting a storage that backup jobs use", fmt.Sprintf("These jobs fail without storage %s: %s. Unless this run changes them too, give them another storage.", name, objects.Listed(jobs)))
 		}
@@ -294,7 +294,7 @@ func poolsWith(ctx context.Context, client *proxmox.Client, storage string) ([]s
 func warnOfVolumes(ctx context.Context, c *objects.Change, summary, outcome string, affected func(proxmox.Volume) bool) {
 	name := c.State.Text("name")
 	volumes, err := guestVolumesOn(ctx, c.Client, name)
-	framework.AddWarning(c.Diags, "check whether guests have volumes on storage "+name, err)
+	explain.AddWarning(c.Diags, "check whether guests have volumes on storage "+name, err)
 	var guests []string
 	for _, volume := range volumes {
 		if affected(volume) {

@@ -13,11 +13,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/objects"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 var user = objects.Kind{
@@ -44,7 +44,7 @@ var user = objects.Kind{
 		},
 		{
 			Name: "groups", Key: "groups", Place: settings.Whole{}, Absent: settings.TextSetOf(),
-			Form: settings.TextSet{Spelling: settings.NameList, Validators: []validator.Set{setvalidator.ValueStringsAre(framework.GroupName())}},
+			Form: settings.TextSet{Spelling: settings.NameList, Validators: []validator.Set{setvalidator.ValueStringsAre(validators.GroupName())}},
 			Doc:  "All groups that the user belongs to.",
 		},
 		{
@@ -75,7 +75,7 @@ var (
 	userText = settings.Text{Stored: settings.NotZero}
 	// userIDBytes rejects the ids that PVE stores and cannot find again.
 	userIDBytes = settings.Matching(`[^\x{85}\x{a0}]+`, "free of characters that have the byte 85 or A0 in UTF-8, which Proxmox VE treats as whitespace in the id of a user")
-	userID      = settings.Text{Stored: userIDs, Formats: []settings.Format{userIDBytes, settings.AtMost(64)}, Validators: []validator.String{framework.UserID()}}
+	userID      = settings.Text{Stored: userIDs, Formats: []settings.Format{userIDBytes, settings.AtMost(64)}, Validators: []validator.String{validators.UserID()}}
 )
 
 // keepRoot refuses to delete root@pam. PVE makes no exception for it, and adds it again bare.

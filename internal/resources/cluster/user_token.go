@@ -12,10 +12,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/objects"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 var userToken = objects.Kind{
@@ -32,7 +32,7 @@ var userToken = objects.Kind{
 		},
 		{
 			Name: "name", Key: "tokenid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
-			Form: settings.Text{Validators: []validator.String{framework.TokenName()}}, Doc: "The token's name.",
+			Form: settings.Text{Validators: []validator.String{validators.TokenName()}}, Doc: "The token's name.",
 		},
 		{
 			Name: "privilege_separation", Key: "privsep", Place: settings.Whole{}, Absent: types.BoolValue(true), Form: settings.Boolean{},

@@ -11,10 +11,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 const (
@@ -89,7 +89,7 @@ func (a *assessment) identify(ctx context.Context, known string) bool {
 		return a.unidentified(known)
 	}
 	if err != nil {
-		framework.AddError(a.diags, "identify the cluster behind the endpoint", err)
+		explain.AddError(a.diags, "identify the cluster behind the endpoint", err)
 		return false
 	}
 	a.identity = status.Identity()
@@ -145,7 +145,7 @@ func (a *assessment) makePool(ctx context.Context, pool string) {
 	case apierrors.IsPermission(err):
 		a.add("pool", pool, unmet, "it does not exist or is not visible, and creating it requires Pool.Allocate on /pool/%s", pool)
 	default:
-		framework.AddAttributeError(a.diags, path.Root("pool"), fmt.Sprintf("create the pool %q", pool), err)
+		explain.AddAttributeError(a.diags, path.Root("pool"), fmt.Sprintf("create the pool %q", pool), err)
 	}
 }
 
@@ -153,7 +153,7 @@ func (a *assessment) makePool(ctx context.Context, pool string) {
 func (a *assessment) lookForPool(ctx context.Context, pool string) bool {
 	pools, err := a.client.Pools.List(ctx)
 	if err != nil {
-		framework.AddAttributeError(a.diags, path.Root("pool"), "list the pools", err)
+		explain.AddAttributeError(a.diags, path.Root("pool"), "list the pools", err)
 		return false
 	}
 	if slices.ContainsFunc(pools, func(p proxmox.Pool) bool { return p.ID == pool }) {
@@ -171,11 +171,11 @@ func (a *assessment) examine(ctx context.Context) {
 	}
 	var err error
 	if a.version, err = a.client.Cluster.Version(ctx); err != nil {
-		framework.AddError(a.diags, "read the version of Proxmox VE", err)
+		explain.AddError(a.diags, "read the version of Proxmox VE", err)
 		return
 	}
 	if a.held, err = a.client.Access.Permissions(ctx, ""); err != nil {
-		framework.AddError(a.diags, "read the token's privileges", err)
+		explain.AddError(a.diags, "read the token's privileges", err)
 		return
 	}
 	if a.version.AtLeast(8, 4) {
@@ -194,7 +194,7 @@ func (a *assessment) examine(ctx context.Context) {
 func (a *assessment) examineNodes(ctx context.Context) {
 	nodes, err := a.client.Nodes.List(ctx)
 	if err != nil {
-		framework.AddError(a.diags, "list the cluster's nodes", err)
+		explain.AddError(a.diags, "list the cluster's nodes", err)
 		return
 	}
 	for _, node := range nodes {

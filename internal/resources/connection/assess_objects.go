@@ -7,9 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // judgeCapability says what is missing, or that nothing is granted at all.
@@ -20,7 +21,7 @@ func (a *assessment) judgeCapability(name string, found privilegeModel) {
 	case len(found.Missing) == 0:
 		a.add("capability", name, met, "held on some objects: %s", strings.Join(found.Inferred, ", "))
 	case a.held.Empty():
-		a.add("capability", name, unmet, "the token has no privileges. %s", framework.Separation)
+		a.add("capability", name, unmet, "the token has no privileges. %s", explain.Separation)
 	default:
 		a.add("capability", name, unmet, "missing: %s", strings.Join(found.Missing, ", "))
 	}
@@ -54,7 +55,7 @@ func (a *assessment) judgeStorage(ctx context.Context, v *verdict, node string, 
 	}
 	switch s := list[i]; {
 	case !bool(s.Enabled):
-		v.unmet(node, fmt.Sprintf("storage %q is %s", class.Storage, framework.WhyNotEnabled(ctx, a.client, class.Storage)))
+		v.unmet(node, fmt.Sprintf("storage %q is %s", class.Storage, tfbase.WhyNotEnabled(ctx, a.client, class.Storage)))
 	case !bool(s.Active):
 		v.unmet(node, fmt.Sprintf("storage %q is not active", class.Storage))
 	default:
@@ -112,7 +113,7 @@ func (a *assessment) examineTemplates(ctx context.Context) {
 	}
 	guests, err := a.client.Cluster.Resources(ctx, "vm")
 	if err != nil {
-		framework.AddError(a.diags, "list the cluster's guests", err)
+		explain.AddError(a.diags, "list the cluster's guests", err)
 		return
 	}
 	for _, vmid := range a.templates {

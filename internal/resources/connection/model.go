@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // model is the resource's configuration, plan or state.
@@ -107,8 +107,8 @@ func (a *assessment) into(ctx context.Context, m *model) {
 			cmp.Compare(x.Type, y.Type), cmp.Compare(x.Subject, y.Subject),
 		)
 	})
-	m.Identity, m.AnsweringNode = framework.TextOrNull(a.identity), framework.TextOrNull(a.answering)
-	m.Version = framework.TextOrNull(a.version.String())
+	m.Identity, m.AnsweringNode = tfbase.TextOrNull(a.identity), tfbase.TextOrNull(a.answering)
+	m.Version = tfbase.TextOrNull(a.version.String())
 	m.Ready = types.BoolValue(len(a.unmet()) == 0)
 	m.Nodes = value(types.MapValueFrom(ctx, nodeType, a.nodes))(a)
 	m.Privileges = value(types.MapValueFrom(ctx, privilegeType, a.privileges))(a)

@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 var (
@@ -22,10 +22,10 @@ var (
 )
 
 // Resource is proxmox_connection.
-type Resource struct{ framework.ResourceBase }
+type Resource struct{ tfbase.ResourceBase }
 
 // New returns the resource.
-func New() resource.Resource { return &Resource{framework.ResourceBase{Name: "connection"}} }
+func New() resource.Resource { return &Resource{tfbase.ResourceBase{Name: "connection"}} }
 
 // ModifyPlan fills in the default of require_ready, and plans another check of a connection
 // that is not ready.
@@ -33,7 +33,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if req.Plan.Raw.IsNull() {
 		return
 	}
-	plan := framework.Get[model](ctx, req.Plan, &resp.Diagnostics)
+	plan := tfbase.Get[model](ctx, req.Plan, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
@@ -70,11 +70,11 @@ func (r *Resource) warnPool(plan model, diags *diag.Diagnostics) {
 
 // Create looks at the cluster, and makes the pool.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	plan := framework.Get[model](ctx, req.Plan, &resp.Diagnostics)
+	plan := tfbase.Get[model](ctx, req.Plan, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	bounded, cancel := framework.Bounded(ctx, plan.Timeouts.Create, r.timeouts().Create, &resp.Diagnostics)
+	bounded, cancel := tfbase.Bounded(ctx, plan.Timeouts.Create, r.timeouts().Create, &resp.Diagnostics)
 	defer cancel()
 	r.establish(bounded, &plan, "", &resp.Diagnostics)
 	if !resp.Diagnostics.HasError() {
@@ -84,12 +84,12 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 
 // Update looks again.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	plan := framework.Get[model](ctx, req.Plan, &resp.Diagnostics)
-	state := framework.Get[model](ctx, req.State, &resp.Diagnostics)
+	plan := tfbase.Get[model](ctx, req.Plan, &resp.Diagnostics)
+	state := tfbase.Get[model](ctx, req.State, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	bounded, cancel := framework.Bounded(ctx, plan.Timeouts.Update, r.timeouts().Update, &resp.Diagnostics)
+	bounded, cancel := tfbase.Bounded(ctx, plan.Timeouts.Update, r.timeouts().Update, &resp.Diagnostics)
 	defer cancel()
 	r.establish(bounded, &plan, state.Identity.ValueString(), &resp.Diagnostics)
 	if !resp.Diagnostics.HasError() {
@@ -124,14 +124,14 @@ func (r *Resource) establish(ctx context.Context, plan *model, known string, dia
 
 // Read looks at what there is now.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	state, client := framework.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
+	state, client := tfbase.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
 	if client == nil {
 		return
 	}
 	if r.Data.KeepsState(ctx, &resp.Diagnostics) {
 		return
 	}
-	ctx, cancel := framework.Bounded(ctx, state.Timeouts.Read, r.timeouts().Read, &resp.Diagnostics)
+	ctx, cancel := tfbase.Bounded(ctx, state.Timeouts.Read, r.timeouts().Read, &resp.Diagnostics)
 	defer cancel()
 	a := newAssessment(ctx, client, r.Data.VMIDRange, &state, &resp.Diagnostics)
 	if !a.identify(ctx, state.Identity.ValueString()) {
@@ -158,9 +158,9 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 	resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root("require_ready"), true)...)
 }
 
-func (r *Resource) timeouts() framework.Timeouts {
+func (r *Resource) timeouts() tfbase.Timeouts {
 	if r.Data == nil {
-		return framework.DefaultTimeouts()
+		return tfbase.DefaultTimeouts()
 	}
 	return r.Data.Timeouts
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/computed"
 	"terraform-provider-proxmox/internal/privileges"
+	"terraform-provider-proxmox/internal/tfbase/computed"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // contents are the kinds of content that PVE's storages know.
@@ -42,7 +42,7 @@ func declared() map[string]schema.Attribute {
 				"`require_ready`. The check requires `Sys.Audit` on `/`.",
 		},
 		"pool": schema.StringAttribute{
-			Optional: true, Validators: []validator.String{framework.PoolName()},
+			Optional: true, Validators: []validator.String{validators.PoolName()},
 			MarkdownDescription: "The pool that the provider's `defaults.pool` names. It is created if it does not exist, and never deleted.",
 		},
 		"capabilities": schema.SetAttribute{
@@ -55,7 +55,7 @@ func declared() map[string]schema.Attribute {
 			MarkdownDescription: "Required storages, keyed by a label of your choice. Each must be enabled and active, and allow its content type, on every online node.",
 			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 				"storage": schema.StringAttribute{
-					Required: true, Validators: []validator.String{framework.StorageName()},
+					Required: true, Validators: []validator.String{validators.StorageName()},
 					MarkdownDescription: "The storage.",
 				},
 				"content": schema.SetAttribute{

@@ -11,12 +11,12 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // asTemplate is the attribute that makes a container a template of others.
@@ -166,7 +166,7 @@ func (a *containerApply) convert(ctx context.Context) error {
 // and keeps a successor from getting its id: its clones follow only another one.
 func prepareTemplateDeletion(ctx context.Context, d *guests.Deletion, guest proxmox.Guest) bool {
 	look, err := d.Client.Inspect(ctx, guest)
-	framework.AddError(d.Diags, "read "+kind.Describe(d.State), err)
+	explain.AddError(d.Diags, "read "+kind.Describe(d.State), err)
 	if look.Standing == proxmox.Ours && !look.Config.Template() {
 		d.Diags.AddError("Cannot destroy "+kind.Describe(d.State)+": it is no longer a template",
 			"It was converted to a container outside Terraform, and is not changed. Remove it from the state with `terraform state rm`.")
@@ -203,7 +203,7 @@ func (d *containerDraft) checkLinked(ctx context.Context, c *guests.Checker) {
 	}
 	storages, err := c.Client.View.Storages(ctx, d.source.Node)
 	if err != nil {
-		framework.AddError(d.Diags, "list the storages of node "+d.source.Node, err)
+		explain.AddError(d.Diags, "list the storages of node "+d.source.Node, err)
 		return
 	}
 	configured := ofVolumes(d.Config, "storage")

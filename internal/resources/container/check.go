@@ -8,10 +8,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // checkSettings checks what can be known without a call.
@@ -129,7 +130,7 @@ func (d *containerDraft) checkTemplate(ctx context.Context, c *guests.Checker) {
 		c.ExplainNode(ctx, err)
 		return
 	}
-	if _, ok := framework.FindStorage(ctx, c.Client, storages, c.Node, storage, "vztmpl", here, d.Diags); !ok {
+	if _, ok := tfbase.FindStorage(ctx, c.Client, storages, c.Node, storage, "vztmpl", here, d.Diags); !ok {
 		return
 	}
 	if _, planned := c.Client.View.PlannedFile(c.Node, volid); planned {
@@ -138,7 +139,7 @@ func (d *containerDraft) checkTemplate(ctx context.Context, c *guests.Checker) {
 	_, exists, err := c.Client.Storage.Volume(ctx, c.Node, volid)
 	switch {
 	case err != nil:
-		framework.AddAttributeError(d.Diags, here, "look for the template", err)
+		explain.AddAttributeError(d.Diags, here, "look for the template", err)
 	case !exists:
 		d.Diags.AddAttributeError(here, "There is no template "+volid, "Node "+c.Node+" does not have it. Download it with proxmox_image or pveam.")
 	}

@@ -5,12 +5,12 @@ import (
 	"context"
 	"fmt"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // isClone reports whether a container is, or is to be, a clone of another one.
@@ -40,7 +40,7 @@ func (a *containerApply) clone(ctx context.Context) error {
 
 // storageOfClone is the storage that a clone's volumes are copied to, "" for those of its
 // source's.
-func storageOfClone(config settings.Document, defaults framework.Defaults) string {
+func storageOfClone(config settings.Document, defaults tfbase.Defaults) string {
 	if isLinked(config) {
 		return ""
 	}

@@ -6,10 +6,11 @@ import (
 	"slices"
 	"strconv"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/privileges"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // planClone plans what the container is cloned from, which matters only when it is made.
@@ -76,7 +77,7 @@ func (d *containerDraft) findSource(ctx context.Context) {
 	}
 	source, err := readSource(ctx, d.Client, vmid)
 	if err != nil {
-		framework.AddAttributeError(d.Diags, here, fmt.Sprintf("clone container %d", vmid), err)
+		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("clone container %d", vmid), err)
 		return
 	}
 	d.source, d.Has = source, kind.Everything(guests.Wanted(source))
@@ -126,14 +127,14 @@ func (d *containerDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 
 // usesOfRestore are what a restore needs beside reading the backup. PVE 9 asks for Sys.Modify in
 // the task, when a container that this one replaces is gone already.
-func (d *containerDraft) usesOfRestore(ctx context.Context, c *guests.Checker) []framework.Use {
+func (d *containerDraft) usesOfRestore(ctx context.Context, c *guests.Checker) []tfbase.Use {
 	if d.source == nil || d.source.Get("unprivileged") == "1" {
 		return nil
 	}
 	if version, err := c.Client.Cluster.Version(ctx); err != nil || !version.AtLeast(9, 0) {
 		return nil
 	}
-	return []framework.Use{{
+	return []tfbase.Use{{
 		Capability: "container.privileged", Action: "restore a privileged container",
 		Spare: func(need privileges.Need) bool { return need.Privilege != "Sys.Modify" },
 	}}
@@ -151,7 +152,7 @@ func (d *containerDraft) checkClone(ctx context.Context, c *guests.Checker) {
 	if c.Node == "" {
 		return
 	}
-	if !framework.CheckNode(ctx, c.Client, c.Node, settings.At("node"), d.Diags) {
+	if !tfbase.CheckNode(ctx, c.Client, c.Node, settings.At("node"), d.Diags) {
 		c.Node = "" // Nothing else can be asked of it.
 		return
 	}
@@ -180,20 +181,20 @@ func (d *containerDraft) checkClone(ctx context.Context, c *guests.Checker) {
 	beside, err := c.Client.View.Storages(ctx, d.source.Node)
 	switch {
 	case err != nil:
-		framework.AddError(d.Diags, "list the storages of node "+d.source.Node, err)
+		explain.AddError(d.Diags, "list the storages of node "+d.source.Node, err)
 	case storage != "":
-		framework.FindStorage(ctx, c.Client, beside, d.source.Node, storage, kind.Content, settings.At("root_volume"), d.Diags)
+		tfbase.FindStorage(ctx, c.Client, beside, d.source.Node, storage, kind.Content, settings.At("root_volume"), d.Diags)
 	}
 }
 
 // usesOfClone are what a clone takes besides.
-func (d *containerDraft) usesOfClone() []framework.Use {
-	uses := []framework.Use{{Capability: "container.clone", Action: "clone the container"}}
+func (d *containerDraft) usesOfClone() []tfbase.Use {
+	uses := []tfbase.Use{{Capability: "container.clone", Action: "clone the container"}}
 	if d.source != nil {
 		uses[0].Scope = privileges.Scope{"template": {strconv.Itoa(d.source.VMID)}}
 	}
 	if node := d.Plan.Text("node"); d.source != nil && node != "" && node != d.source.Node {
-		uses = append(uses, framework.Use{Capability: "container.migrate", Action: "migrate the container to " + node})
+		uses = append(uses, tfbase.Use{Capability: "container.migrate", Action: "migrate the container to " + node})
 	}
 	return uses
 }

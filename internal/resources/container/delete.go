@@ -6,9 +6,9 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // Delete destroys the container, and then what holds volumes of one whose reinstallation
@@ -25,7 +25,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	}
 	if d.Destroy(ctx) && !d.State.Provisioned() {
 		err := destroyHolders(ctx, d.Client, guest)
-		framework.AddError(d.Diags, "destroy the temporary container that holds volumes of "+kind.Describe(d.State), err)
+		explain.AddError(d.Diags, "destroy the temporary container that holds volumes of "+kind.Describe(d.State), err)
 	}
 }
 

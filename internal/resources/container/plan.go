@@ -10,12 +10,12 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // containerDraft is the plan of a container being made.
@@ -268,8 +268,8 @@ func (d *containerDraft) storages() map[string]path.Path {
 }
 
 // uses are what the token needs beside creating a container.
-func (d *containerDraft) uses(ctx context.Context, c *guests.Checker) []framework.Use {
-	var uses []framework.Use
+func (d *containerDraft) uses(ctx context.Context, c *guests.Checker) []tfbase.Use {
+	var uses []tfbase.Use
 	switch {
 	case d.Creates() && guests.IsRestored(d.Config):
 		return d.usesOfRestore(ctx, c)
@@ -281,5 +281,5 @@ func (d *containerDraft) uses(ctx context.Context, c *guests.Checker) []framewor
 	if !d.Creates() && !d.Rebuilds || d.Plan.Values["unprivileged"].IsUnknown() || isUnprivileged(d.Plan) {
 		return uses
 	}
-	return append(uses, framework.Use{Capability: "container.privileged", Action: "create a privileged container"})
+	return append(uses, tfbase.Use{Capability: "container.privileged", Action: "create a privileged container"})
 }

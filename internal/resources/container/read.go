@@ -6,11 +6,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // Read refreshes the state. A container that is gone leaves it, unless another one holds
@@ -58,7 +58,7 @@ func readGone(ctx context.Context, f *guests.Refresh, resp *resource.ReadRespons
 	holders, err := lifecycle.Holders(ctx, f.Client, f.Guest)
 	switch {
 	case err != nil:
-		framework.AddError(f.Diags, "find out whether volumes of "+kind.Describe(f.State)+" are kept elsewhere", err)
+		explain.AddError(f.Diags, "find out whether volumes of "+kind.Describe(f.State)+" are kept elsewhere", err)
 	case len(holders) == 0:
 		f.Diags.AddWarning(kind.Describe(f.State)+" is gone", f.Lost())
 		resp.State.RemoveResource(ctx)

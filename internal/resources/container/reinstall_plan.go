@@ -11,11 +11,12 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // What a reinstallation does to a volume.
@@ -123,7 +124,7 @@ func (d *containerDraft) checkReinstall(ctx context.Context, c *guests.Checker) 
 	d.checkByID()
 	config, err := c.Client.Containers.Pending(ctx, c.Node, vmid)
 	if err != nil {
-		framework.AddAttributeError(d.Diags, here, "read the container that is to be reinstalled", err)
+		explain.AddAttributeError(d.Diags, here, "read the container that is to be reinstalled", err)
 		return
 	}
 	if config.Get("protection") == "1" {
@@ -150,7 +151,7 @@ const backupSnapshot = "vzdump"
 func (d *containerDraft) checkSnapshots(ctx context.Context, c *guests.Checker, config *proxmox.GuestConfig) {
 	here := settings.At("reinstall")
 	snapshots, err := c.Client.Containers.Snapshots(ctx, config.Node, config.VMID)
-	framework.AddAttributeError(d.Diags, here, "list the container's snapshots", err)
+	explain.AddAttributeError(d.Diags, here, "list the container's snapshots", err)
 	names := slices.DeleteFunc(proxmox.SnapshotNames(snapshots), func(name string) bool { return name == backupSnapshot && config.Lock() != "" })
 	if len(names) > 0 {
 		d.Diags.AddAttributeError(here, "Cannot reinstall the container: it has snapshots",
@@ -162,7 +163,7 @@ func (d *containerDraft) checkSnapshots(ctx context.Context, c *guests.Checker, 
 func (d *containerDraft) checkRawLines(ctx context.Context, c *guests.Checker) {
 	here, vmid := settings.At("reinstall"), d.State.Integer("vmid")
 	keys, err := c.Client.Containers.RawKeys(ctx, c.Node, vmid)
-	framework.AddAttributeError(d.Diags, here, "read the container's raw lxc.* lines", err)
+	explain.AddAttributeError(d.Diags, here, "read the container's raw lxc.* lines", err)
 	switch lost := slices.DeleteFunc(slices.Clone(keys), isFromImage); {
 	case len(lost) > 0:
 		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot reinstall container %d: its raw lxc.* lines would be lost", vmid),
@@ -196,7 +197,7 @@ func (d *containerDraft) checkACL(ctx context.Context, c *guests.Checker) {
 		return
 	}
 	entries, err := c.Client.Access.GuestACL(ctx, vmid)
-	framework.AddAttributeError(d.Diags, settings.At("reinstall"), "list the container's ACL entries", err)
+	explain.AddAttributeError(d.Diags, settings.At("reinstall"), "list the container's ACL entries", err)
 	if len(entries) == 0 {
 		return
 	}
@@ -211,15 +212,15 @@ func (d *containerDraft) checkACL(ctx context.Context, c *guests.Checker) {
 
 // usesOfReinstall are what the token needs to restore what it did not configure: replication
 // jobs, and mounts of other guests' volumes.
-func (d *containerDraft) usesOfReinstall(ctx context.Context, c *guests.Checker) []framework.Use {
-	var uses []framework.Use
+func (d *containerDraft) usesOfReinstall(ctx context.Context, c *guests.Checker) []tfbase.Use {
+	var uses []tfbase.Use
 	if targets, err := c.ReplicationTargets(ctx); err == nil && len(targets) > 0 {
-		uses = append(uses, framework.Use{Capability: "guest.replication", Action: "keep the container's replication jobs"})
+		uses = append(uses, tfbase.Use{Capability: "guest.replication", Action: "keep the container's replication jobs"})
 	}
 	effects := d.effects()
 	for slot, mount := range d.volumes() {
 		if effects[slot] == volumeKept && mount.IsVolume() && d.survives(mount) {
-			uses = append(uses, framework.UseOfVolume(ctx, c.Client, mount.Volume))
+			uses = append(uses, tfbase.UseOfVolume(ctx, c.Client, mount.Volume))
 		}
 	}
 	return uses

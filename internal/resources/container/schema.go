@@ -11,9 +11,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
-	"terraform-provider-proxmox/internal/framework/computed"
-	"terraform-provider-proxmox/internal/framework/guests"
+	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/tfbase/computed"
 )
 
 // Schema describes the resource: the settings of the table, and what is no

@@ -11,9 +11,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // variable is what PVE accepts in a container's environment.
@@ -27,7 +27,7 @@ var table = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "hostname", Key: "hostname", Source: settings.Required, Place: settings.Whole{}, Live: settings.AtOnce,
-			Form: settings.Text{Validators: []validator.String{framework.DNSName()}},
+			Form: settings.Text{Validators: []validator.String{validators.DNSName()}},
 			Doc:  "The container's host name, a DNS name. It does not have to be unique.",
 		},
 		guests.Description("container"),
@@ -62,7 +62,7 @@ var table = &settings.Group{
 		},
 		{
 			Name: "ssh_keys", Source: settings.Local, Absent: types.ListNull(types.StringType),
-			Form: settings.TextList{Spelling: settings.KeyList, Validators: []validator.List{listvalidator.ValueStringsAre(framework.SSHKeys())}},
+			Form: settings.TextList{Spelling: settings.KeyList, Validators: []validator.List{listvalidator.ValueStringsAre(validators.SSHKeys())}},
 			Doc: "Public SSH keys for root inside the container. An entry may contain several keys, one per line, with blank lines and comments. " +
 				"They are set only when the container is created or reinstalled, and cannot be read back.",
 		},

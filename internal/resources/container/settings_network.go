@@ -9,9 +9,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // Ways in which an interface has its address.
@@ -33,7 +33,7 @@ var networkGroup = &settings.Group{
 		guests.DeprecatedAddresses("ipv4"), guests.DeprecatedAddresses("ipv6"),
 		{
 			Name: "mac_address", Live: settings.AtOnce, Place: settings.Prop{Name: "hwaddr"}, Kept: true, Filled: true,
-			Form: settings.Text{Fold: strings.ToUpper, Validators: []validator.String{framework.MAC()}},
+			Form: settings.Text{Fold: strings.ToUpper, Validators: []validator.String{validators.MAC()}},
 			Doc:  "The MAC address. Defaults to one that Proxmox VE generates.",
 		},
 		{

@@ -10,11 +10,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 const rootSlot = "rootfs"
@@ -81,7 +81,7 @@ var mountGroup = &settings.Group{
 var volumeSettings = []settings.Setting{
 	{
 		Name: "storage", Source: settings.Structural, Place: volumeStorage{}, Live: settings.AtOnce, Filled: true,
-		Form: settings.Text{Validators: []validator.String{framework.StorageName()}},
+		Form: settings.Text{Validators: []validator.String{validators.StorageName()}},
 		Doc: "The storage of the volume, with the content type `rootdir`. Defaults to the provider's `defaults.storage` for a new volume. " +
 			"Changing this moves the volume, which requires a stopped container: with `reboot = \"auto\"` a running one is stopped and started again.",
 	},

@@ -10,13 +10,13 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/fenceconfig"
 	"terraform-provider-proxmox/internal/fencing"
-	"terraform-provider-proxmox/internal/framework/fences"
 )
 
 // model is a proxmox_fence_action.
 type model struct {
-	fences.Request
+	fenceconfig.Request
 
 	UnfenceOnDestroy types.Bool `tfsdk:"unfence_on_destroy"`
 	Refence          types.Bool `tfsdk:"refence"`

@@ -11,10 +11,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-log/tflog"
 
+	"terraform-provider-proxmox/internal/fenceconfig"
 	"terraform-provider-proxmox/internal/fencing"
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/fences"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 var (
@@ -29,14 +30,14 @@ var (
 const privateResumed = "resumed"
 
 // Resource is proxmox_fence_action.
-type Resource struct{ framework.ResourceBase }
+type Resource struct{ tfbase.ResourceBase }
 
 // New returns the resource.
-func New() resource.Resource { return &Resource{framework.ResourceBase{Name: "fence_action"}} }
+func New() resource.Resource { return &Resource{tfbase.ResourceBase{Name: "fence_action"}} }
 
 // ValidateConfig refuses attributes that do not fit the action.
 func (r *Resource) ValidateConfig(ctx context.Context, req resource.ValidateConfigRequest, resp *resource.ValidateConfigResponse) {
-	config := framework.Get[model](ctx, req.Config, &resp.Diagnostics)
+	config := tfbase.Get[model](ctx, req.Config, &resp.Diagnostics)
 	if !resp.Diagnostics.HasError() {
 		config.Check(&resp.Diagnostics)
 	}
@@ -105,7 +106,7 @@ func list(before fencing.Before) string {
 // tainted, and the CLI hands the new one nothing of it.
 func (r *Resource) planResumption(ctx context.Context, plan model, resp *resource.ModifyPlanResponse) {
 	if target := plan.target(); r.Data != nil && !r.Data.Fences.Seen(target).IsEmpty() {
-		framework.SetPrivate(ctx, resp.Private, privateResumed, target, &resp.Diagnostics)
+		tfbase.SetPrivate(ctx, resp.Private, privateResumed, target, &resp.Diagnostics)
 	}
 }
 
@@ -119,7 +120,7 @@ func again(plan, state model) bool {
 // the CLI, with what it has taken: nothing relies on it, the next apply replaces
 // it, and nothing is forgotten. One that is refused leaves no state.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	plan := framework.Get[model](ctx, req.Plan, &resp.Diagnostics)
+	plan := tfbase.Get[model](ctx, req.Plan, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
@@ -141,12 +142,12 @@ func (r *Resource) perform(ctx context.Context, plan *model, earlier fencing.Bef
 	bounded, cancel := plan.Within(ctx)
 	defer cancel()
 	proof, before, err := fencing.Fence(bounded, client, fence)
-	fences.WarnWanted(before, diags)
+	fenceconfig.WarnWanted(before, diags)
 	all := earlier.With(before)
 	plan.Before = newTaken(ctx, all, diags)
 	if err != nil {
 		plan.failed(ctx, err, diags)
-		framework.AddError(diags, fences.Doing(fence), err)
+		explain.AddError(diags, fenceconfig.Doing(fence), err)
 		return all
 	}
 	r.Data.Fences.Performed(plan.target())
@@ -171,7 +172,7 @@ func warn(proof fencing.Proof, diags *diag.Diagnostics) {
 
 // Read proves the fence again.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	state, client := framework.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
+	state, client := tfbase.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
 	if client == nil {
 		return
 	}
@@ -183,7 +184,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	case apierrors.IsUnavailable(err):
 		proof = fencing.Proof{State: fencing.Unknown, Reasons: []string{"no node responds: " + err.Error()}}
 	case err != nil:
-		framework.AddError(&resp.Diagnostics, "prove the fence again: "+fences.Doing(fence), err)
+		explain.AddError(&resp.Diagnostics, "prove the fence again: "+fenceconfig.Doing(fence), err)
 		return
 	}
 	// A lapse is told each time: it is left alone, and must not be overlooked.
@@ -199,8 +200,8 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 // only noted. One that fails keeps the triggers that it had, so that the next
 // apply performs it again.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	plan := framework.Get[model](ctx, req.Plan, &resp.Diagnostics)
-	state := framework.Get[model](ctx, req.State, &resp.Diagnostics)
+	plan := tfbase.Get[model](ctx, req.Plan, &resp.Diagnostics)
+	state := tfbase.Get[model](ctx, req.State, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
@@ -216,12 +217,12 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 // Delete brings back what ran, where that is asked for, and only forgets
 // otherwise. It lifts no fence that its successor holds.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	state, client := framework.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
+	state, client := tfbase.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
 	if client == nil {
 		return
 	}
 	before := readTaken(ctx, state.Before, &resp.Diagnostics)
-	if resumed, _ := framework.GetPrivate[string](ctx, req.Private, privateResumed, &resp.Diagnostics); resumed == state.target() {
+	if resumed, _ := tfbase.GetPrivate[string](ctx, req.Private, privateResumed, &resp.Diagnostics); resumed == state.target() {
 		r.Data.Fences.Saw(state.target(), before)
 		resp.Diagnostics.AddWarning("The new fence takes over from the one that it replaces",
 			"The new fence continues from here, and will restore what this one stopped: "+list(before)+". If the apply ends before the new fence is created, nothing restores it.")
@@ -243,5 +244,5 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	if len(left) > 0 {
 		resp.Diagnostics.AddWarning("Cannot restore everything that the fence stopped", strings.Join(left, "\n"))
 	}
-	framework.AddError(&resp.Diagnostics, "restore what the fence stopped ("+fences.Doing(fence)+")", err)
+	explain.AddError(&resp.Diagnostics, "restore what the fence stopped ("+fenceconfig.Doing(fence)+")", err)
 }

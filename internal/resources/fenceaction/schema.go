@@ -16,10 +16,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/computed"
-	"terraform-provider-proxmox/internal/framework/fences"
+	"terraform-provider-proxmox/internal/fenceconfig"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/computed"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // Schema describes the resource.
@@ -97,39 +97,39 @@ func flag(doc string) schema.Attribute {
 func addTarget(all map[string]schema.Attribute) {
 	replaced := []planmodifier.String{stringplanmodifier.RequiresReplace()}
 	all["action"] = schema.StringAttribute{
-		Required: true, MarkdownDescription: fences.Docs["action"], Validators: []validator.String{fences.ActionNames()}, PlanModifiers: replaced,
+		Required: true, MarkdownDescription: fenceconfig.Docs["action"], Validators: []validator.String{fenceconfig.ActionNames()}, PlanModifiers: replaced,
 	}
 	all["node"] = schema.StringAttribute{
-		Required: true, MarkdownDescription: fences.Docs["node"], Validators: []validator.String{framework.NodeName()}, PlanModifiers: replaced,
+		Required: true, MarkdownDescription: fenceconfig.Docs["node"], Validators: []validator.String{validators.NodeName()}, PlanModifiers: replaced,
 	}
 	all["vmid"] = schema.Int64Attribute{
-		Optional: true, MarkdownDescription: fences.Docs["vmid"], Validators: []validator.Int64{framework.VMID()},
+		Optional: true, MarkdownDescription: fenceconfig.Docs["vmid"], Validators: []validator.Int64{validators.VMID()},
 		PlanModifiers: []planmodifier.Int64{int64planmodifier.RequiresReplace()},
 	}
-	all["uid"] = schema.StringAttribute{Optional: true, MarkdownDescription: fences.Docs["uid"], PlanModifiers: replaced}
+	all["uid"] = schema.StringAttribute{Optional: true, MarkdownDescription: fenceconfig.Docs["uid"], PlanModifiers: replaced}
 	all["nics"] = schema.SetAttribute{
-		Optional: true, ElementType: types.StringType, MarkdownDescription: fences.Docs["nics"],
-		Validators:    []validator.Set{setvalidator.SizeAtLeast(1), setvalidator.ValueStringsAre(framework.Slot(proxmox.NetworkSlots))},
+		Optional: true, ElementType: types.StringType, MarkdownDescription: fenceconfig.Docs["nics"],
+		Validators:    []validator.Set{setvalidator.SizeAtLeast(1), setvalidator.ValueStringsAre(validators.Slot(proxmox.NetworkSlots))},
 		PlanModifiers: []planmodifier.Set{setplanmodifier.RequiresReplace()},
 	}
-	all["foreign"] = flag(fences.Docs["foreign"])
+	all["foreign"] = flag(fenceconfig.Docs["foreign"])
 }
 
 func addConditions(all map[string]schema.Attribute) {
-	all["timeout"] = duration(fences.Docs["timeout"], fences.DefaultTimeout)
-	all["guest_timeout"] = duration(fences.Docs["guest_timeout"], fences.DefaultGuestTimeout)
-	all["require_durable"] = flag(fences.Docs["require_durable"])
+	all["timeout"] = duration(fenceconfig.Docs["timeout"], fenceconfig.DefaultTimeout)
+	all["guest_timeout"] = duration(fenceconfig.Docs["guest_timeout"], fenceconfig.DefaultGuestTimeout)
+	all["require_durable"] = flag(fenceconfig.Docs["require_durable"])
 	all["precondition"] = schema.SingleNestedAttribute{
-		Optional: true, MarkdownDescription: fences.Docs["precondition"],
+		Optional: true, MarkdownDescription: fenceconfig.Docs["precondition"],
 		Attributes: map[string]schema.Attribute{
 			"replication": schema.SingleNestedAttribute{
-				Optional: true, MarkdownDescription: fences.Docs["replication"],
+				Optional: true, MarkdownDescription: fenceconfig.Docs["replication"],
 				Attributes: map[string]schema.Attribute{
-					"job":     schema.StringAttribute{Required: true, MarkdownDescription: fences.Docs["job"]},
-					"max_lag": schema.StringAttribute{Optional: true, MarkdownDescription: fences.Docs["max_lag"], Validators: []validator.String{framework.Duration()}},
+					"job":     schema.StringAttribute{Required: true, MarkdownDescription: fenceconfig.Docs["job"]},
+					"max_lag": schema.StringAttribute{Optional: true, MarkdownDescription: fenceconfig.Docs["max_lag"], Validators: []validator.String{validators.Duration()}},
 				},
 			},
-			"quorum": schema.BoolAttribute{Optional: true, MarkdownDescription: fences.Docs["quorum"], DeprecationMessage: fences.QuorumDeprecation},
+			"quorum": schema.BoolAttribute{Optional: true, MarkdownDescription: fenceconfig.Docs["quorum"], DeprecationMessage: fenceconfig.QuorumDeprecation},
 		},
 	}
 }
@@ -137,6 +137,6 @@ func addConditions(all map[string]schema.Attribute) {
 func duration(doc, byDefault string) schema.Attribute {
 	return schema.StringAttribute{
 		Optional: true, Computed: true, PlanModifiers: []planmodifier.String{keepDefault{byDefault}},
-		MarkdownDescription: doc, Validators: []validator.String{framework.Duration()},
+		MarkdownDescription: doc, Validators: []validator.String{validators.Duration()},
 	}
 }

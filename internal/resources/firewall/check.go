@@ -13,10 +13,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // check is a plan being checked.
@@ -29,7 +30,7 @@ type check struct {
 }
 
 // run checks a plan that changes something.
-func (c *check) run(ctx context.Context, data *framework.ProviderData, creates bool) {
+func (c *check) run(ctx context.Context, data *tfbase.ProviderData, creates bool) {
 	c.macros(ctx)
 	scope, ok := c.planned.scope(ctx, c.diags)
 	if !ok {
@@ -41,7 +42,7 @@ func (c *check) run(ctx context.Context, data *framework.ProviderData, creates b
 	c.privileges(ctx)
 	c.names(ctx)
 	c.inUse(ctx)
-	c.lockout(ctx, framework.PerRun[plannedDefinitions](data), creates)
+	c.lockout(ctx, tfbase.PerRun[plannedDefinitions](data), creates)
 	c.nodeLockout(ctx)
 	if creates {
 		c.takeover(ctx)
@@ -58,7 +59,7 @@ func (c *check) macros(ctx context.Context) {
 		}
 		known, err := c.client.View.FirewallMacros(ctx)
 		if err != nil {
-			framework.AddWarning(c.diags, "check the macros of the rules", err)
+			explain.AddWarning(c.diags, "check the macros of the rules", err)
 			return
 		}
 		if slices.Contains(known, name) {
@@ -73,7 +74,7 @@ func (c *check) macros(ctx context.Context) {
 }
 
 // inRange refuses guests outside the provider's range.
-func (c *check) inRange(data *framework.ProviderData) {
+func (c *check) inRange(data *tfbase.ProviderData) {
 	if !c.scope.OfGuest() || !data.RequireVMIDRange(c.diags) || data.VMIDRange.Contains(c.scope.VMID) {
 		return
 	}
@@ -115,7 +116,7 @@ var capabilities = map[proxmox.FirewallKind]string{
 // privileges refuses a plan that the token certainly may not carry out. A guest
 // that is not listed may be one that is yet to be made.
 func (c *check) privileges(ctx context.Context) {
-	use := framework.Use{Capability: capabilities[c.scope.Kind], Action: "write the firewall of " + c.scope.String(), Scope: privileges.Scope{}}
+	use := tfbase.Use{Capability: capabilities[c.scope.Kind], Action: "write the firewall of " + c.scope.String(), Scope: privileges.Scope{}}
 	switch {
 	case c.scope.Kind == proxmox.FirewallNode:
 		use.Scope["node"] = []string{c.scope.Node}
@@ -191,7 +192,7 @@ func (c *check) lockout(ctx context.Context, run *plannedDefinitions, creates bo
 	}
 	switch why, err := judge(ctx, planned); {
 	case err != nil && (enables || !apierrors.IsPermission(err)):
-		framework.AddWarning(c.diags, "check whether the cluster's firewall locks the provider out", err)
+		explain.AddWarning(c.diags, "check whether the cluster's firewall locks the provider out", err)
 	case why != "" && enables:
 		c.diags.AddAttributeWarning(path.Root("options").AtName("enabled"), lockedOut, "The apply will refuse it. "+why)
 	case why != "":
@@ -227,7 +228,7 @@ func (c *check) lockedOut(ctx context.Context, planned definitions) (why string,
 func (j *job) staysOpen(ctx context.Context, planned, state model) bool {
 	c := check{client: j.client, planned: planned, state: state, scope: j.scope, want: j.want, diags: j.diags}
 	why, err := c.lockedOut(ctx, newDefinitions())
-	framework.AddError(j.diags, "check whether the cluster's firewall locks the provider out", err)
+	explain.AddError(j.diags, "check whether the cluster's firewall locks the provider out", err)
 	if why != "" {
 		j.diags.AddAttributeError(path.Root("options").AtName("enabled"), lockedOut, "Nothing was changed. "+why)
 	}

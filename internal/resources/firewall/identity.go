@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // IdentitySchema describes what identifies a firewall: what it belongs to.
@@ -21,9 +21,9 @@ func (r *Resource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRe
 }
 
 func (j *job) setIdentity(ctx context.Context, id string, identity *tfsdk.ResourceIdentity) {
-	framework.SetIdentity(ctx, identity, identityOf(id, j.guest.UID), j.diags)
+	tfbase.SetIdentity(ctx, identity, identityOf(id, j.guest.UID), j.diags)
 }
 
 func identityOf(id, uid string) map[string]attr.Value {
-	return map[string]attr.Value{"id": types.StringValue(id), "uid": framework.TextOrNull(uid)}
+	return map[string]attr.Value{"id": types.StringValue(id), "uid": tfbase.TextOrNull(uid)}
 }

@@ -10,8 +10,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // ImportState takes a firewall into the state by its id. The read that follows
@@ -19,8 +20,8 @@ import (
 func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	id, uid := req.ID, ""
 	if id == "" {
-		id = framework.IdentityText(ctx, req.Identity, "id", &resp.Diagnostics)
-		uid = framework.IdentityText(ctx, req.Identity, "uid", &resp.Diagnostics)
+		id = tfbase.IdentityText(ctx, req.Identity, "id", &resp.Diagnostics)
+		uid = tfbase.IdentityText(ctx, req.Identity, "uid", &resp.Diagnostics)
 	}
 	scope, tag, err := parseID(id)
 	if err != nil {
@@ -38,7 +39,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 		err = fmt.Errorf("%s carries the marker of another guest than the one wanted: its uid is %s", j.guest, j.guest.UID)
 	}
 	if err != nil {
-		framework.AddError(&resp.Diagnostics, fmt.Sprintf("import %q", id), err)
+		explain.AddError(&resp.Diagnostics, fmt.Sprintf("import %q", id), err)
 		return
 	}
 	ownership := types.StringNull()
@@ -46,7 +47,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 		ownership = types.StringValue(ownsTagged)
 	}
 	for name, value := range map[string]any{
-		"scope": scopeObject(scope), "ownership": ownership, "tag": framework.TextOrNull(tag),
+		"scope": scopeObject(scope), "ownership": ownership, "tag": tfbase.TextOrNull(tag),
 	} {
 		resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root(name), value)...)
 	}
@@ -55,7 +56,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 	}
 	j.save(ctx, resp.Private)
 	j.setIdentity(ctx, id, resp.Identity)
-	framework.SetPrivate(ctx, resp.Private, privateImported, true, &resp.Diagnostics)
+	tfbase.SetPrivate(ctx, resp.Private, privateImported, true, &resp.Diagnostics)
 }
 
 // exists fails where there is no such thing, or a guest that is not ours.

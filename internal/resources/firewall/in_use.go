@@ -8,8 +8,8 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // inUse warns where a security group, or an IP set or alias of the cluster, is renamed
@@ -58,6 +58,6 @@ func (c *check) usersOf(ctx context.Context, scope proxmox.FirewallScope, names 
 		return nil
 	}
 	users, err := c.client.Firewall.NamedBy(ctx, scope, names)
-	framework.AddWarning(c.diags, "check what uses "+join(names), err)
+	explain.AddWarning(c.diags, "check what uses "+join(names), err)
 	return users
 }

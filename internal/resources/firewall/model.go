@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 	"github.com/hashicorp/terraform-plugin-framework/types/basetypes"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 var asObject = basetypes.ObjectAsOptions{}
@@ -263,7 +263,7 @@ func (m *model) take(had, has ruleset) {
 		m.Spoofing = renewed(membersType, m.Spoofing, hadFilters, filters, members.value, maps.Equal[members, members])
 	}
 	if m.whole || had.comment != "" {
-		m.Comment = framework.TextOrNull(has.comment)
+		m.Comment = tfbase.TextOrNull(has.comment)
 	}
 }
 

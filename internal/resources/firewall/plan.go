@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // SpareConfig leaves a generated configuration as it is: the state of a firewall holds
@@ -40,7 +40,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	d.diags.Append(req.Config.Get(ctx, &d.wanted)...)
 	if d.state != nil {
 		d.diags.Append(req.State.Get(ctx, &d.before)...)
-		inherited, _ := framework.GetPrivate[[]string](ctx, req.Private, privateInherited, d.diags)
+		inherited, _ := tfbase.GetPrivate[[]string](ctx, req.Private, privateInherited, d.diags)
 		d.keepInherited(d.wanted.silentOn(inherited))
 	}
 	want := d.settle(ctx)

@@ -7,16 +7,17 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // Read refreshes the state: one call for the rules, one for the options, and one
 // for each set and for the aliases where there are any. That a guest is gone is
 // looked into only where its firewall is not as it was.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	state := framework.Get[model](ctx, req.State, &resp.Diagnostics)
+	state := tfbase.Get[model](ctx, req.State, &resp.Diagnostics)
 	j := r.job(ctx, state, &resp.Diagnostics)
 	if j == nil {
 		return
@@ -27,7 +28,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	j.recall(ctx, req.Private)
 	// Also where it turns out to be gone: a CLI that keeps no identity gave none.
 	j.setIdentity(ctx, state.identifier(j.scope), resp.Identity)
-	imported, _ := framework.GetPrivate[bool](ctx, req.Private, privateImported, &resp.Diagnostics)
+	imported, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateImported, &resp.Diagnostics)
 	if imported {
 		state.all()
 	}
@@ -47,7 +48,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		resp.State.RemoveResource(ctx)
 		return
 	case err != nil:
-		framework.AddError(&resp.Diagnostics, "read the firewall of "+j.scope.String(), err)
+		explain.AddError(&resp.Diagnostics, "read the firewall of "+j.scope.String(), err)
 	}
 	if resp.Diagnostics.HasError() {
 		return
@@ -63,7 +64,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 	}
 	j.save(ctx, resp.Private)
-	framework.SetPrivate(ctx, resp.Private, privateImported, false, &resp.Diagnostics)
+	tfbase.SetPrivate(ctx, resp.Private, privateImported, false, &resp.Diagnostics)
 }
 
 // errNoGroup says that a security group is gone.

@@ -23,7 +23,7 @@ func (d *draft) guestID(ctx context.Context) int {
 	return 0
 }
 
-// planReapply plans an update for a guest that is replaced, see [framework.Reapply]. Beside a
+// planReapply plans an update for a guest that is replaced, see [tfbase.Reapply]. Beside a
 // known change the attribute stays null, which holds at apply in whatever order that goes.
 func (d *draft) planReapply(config tftypes.Value) {
 	if !d.changes() || !config.IsFullyKnown() {

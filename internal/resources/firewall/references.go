@@ -9,9 +9,9 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // defines are the names that a ruleset makes in a scope, sorted.
@@ -109,7 +109,7 @@ func (c *check) names(ctx context.Context) {
 	}
 	names, err := missing(ctx, c.client, c.scope, c.want, was)
 	if err != nil {
-		framework.AddWarning(c.diags, "check that the IP sets and aliases in the rules still exist", err)
+		explain.AddWarning(c.diags, "check that the IP sets and aliases in the rules still exist", err)
 		return
 	}
 	names = slices.DeleteFunc(names, func(name proxmox.FirewallName) bool { return !gone.Has(name) })

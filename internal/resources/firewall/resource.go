@@ -11,23 +11,24 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 var (
-	_ framework.Importable                = (*Resource)(nil)
+	_ tfbase.Importable                   = (*Resource)(nil)
 	_ resource.ResourceWithValidateConfig = (*Resource)(nil)
 )
 
 // Resource is proxmox_firewall.
-type Resource struct{ framework.ResourceBase }
+type Resource struct{ tfbase.ResourceBase }
 
 // New returns the resource.
 func New() *Resource {
 	// Whose guest it is may show only when it is read.
-	return &Resource{framework.ResourceBase{Name: "firewall", MutableIdentity: true}}
+	return &Resource{tfbase.ResourceBase{Name: "firewall", MutableIdentity: true}}
 }
 
 // takeBackTime bounds the removal of a group that could not be filled.
@@ -51,7 +52,7 @@ const (
 
 // Create takes the firewall to what is planned.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	planned := framework.Get[model](ctx, req.Plan, &resp.Diagnostics)
+	planned := tfbase.Get[model](ctx, req.Plan, &resp.Diagnostics)
 	j := r.job(ctx, planned, &resp.Diagnostics)
 	if j == nil {
 		return
@@ -69,7 +70,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		err = j.run(ctx)
 	}
 	if err != nil {
-		framework.AddError(&resp.Diagnostics, "create the firewall of "+j.scope.String(), err)
+		explain.AddError(&resp.Diagnostics, "create the firewall of "+j.scope.String(), err)
 		j.takeBack(ctx)
 	}
 	if resp.Diagnostics.HasError() {
@@ -82,9 +83,9 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 
 // Update takes the firewall from the state to what is planned.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	config := framework.Get[model](ctx, req.Config, &resp.Diagnostics)
-	planned := framework.Get[model](ctx, req.Plan, &resp.Diagnostics)
-	state := framework.Get[model](ctx, req.State, &resp.Diagnostics)
+	config := tfbase.Get[model](ctx, req.Config, &resp.Diagnostics)
+	planned := tfbase.Get[model](ctx, req.Plan, &resp.Diagnostics)
+	state := tfbase.Get[model](ctx, req.State, &resp.Diagnostics)
 	j := r.job(ctx, planned, &resp.Diagnostics)
 	if j == nil {
 		return
@@ -104,7 +105,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		findGuest = func(ctx context.Context) error { return j.followGuest(ctx, planned) }
 	}
 	if err := sequence(ctx, findGuest, j.run); err != nil {
-		framework.AddError(&resp.Diagnostics, "update the firewall of "+j.scope.String(), err)
+		explain.AddError(&resp.Diagnostics, "update the firewall of "+j.scope.String(), err)
 		return
 	}
 	planned.ID, planned.Reapply = types.StringValue(planned.identifier(j.scope)), types.BoolNull()
@@ -116,7 +117,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 // Delete takes the firewall back to PVE's defaults, as far as the resource had a
 // hand in it. A guest that is gone has taken its firewall with it.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	state := framework.Get[model](ctx, req.State, &resp.Diagnostics)
+	state := tfbase.Get[model](ctx, req.State, &resp.Diagnostics)
 	j := r.job(ctx, state, &resp.Diagnostics)
 	if j == nil {
 		return
@@ -137,7 +138,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		}
 		return
 	}
-	framework.AddError(&resp.Diagnostics, "reset the firewall of "+j.scope.String(), err)
+	explain.AddError(&resp.Diagnostics, "reset the firewall of "+j.scope.String(), err)
 }
 
 // job prepares a job for a model's firewall, or nil with the reason in the
@@ -178,22 +179,22 @@ func (j *job) known(ctx context.Context) error {
 	return nil
 }
 
-func (j *job) recall(ctx context.Context, from framework.PrivateReader) {
-	if guest, ok := framework.GetPrivate[proxmox.Guest](ctx, from, privateGuest, j.diags); ok && j.scope.OfGuest() {
+func (j *job) recall(ctx context.Context, from tfbase.PrivateReader) {
+	if guest, ok := tfbase.GetPrivate[proxmox.Guest](ctx, from, privateGuest, j.diags); ok && j.scope.OfGuest() {
 		j.guest, j.scope.Node = guest, guest.Node
 	}
-	j.made, _ = framework.GetPrivate[bool](ctx, from, privateMade, j.diags)
-	j.kept, _ = framework.GetPrivate[[]proxmox.FirewallName](ctx, from, privateKept, j.diags)
-	j.inherited, _ = framework.GetPrivate[[]string](ctx, from, privateInherited, j.diags)
+	j.made, _ = tfbase.GetPrivate[bool](ctx, from, privateMade, j.diags)
+	j.kept, _ = tfbase.GetPrivate[[]proxmox.FirewallName](ctx, from, privateKept, j.diags)
+	j.inherited, _ = tfbase.GetPrivate[[]string](ctx, from, privateInherited, j.diags)
 }
 
-func (j *job) save(ctx context.Context, to framework.PrivateWriter) {
+func (j *job) save(ctx context.Context, to tfbase.PrivateWriter) {
 	if j.scope.OfGuest() {
-		framework.SetPrivate(ctx, to, privateGuest, j.guest, j.diags)
+		tfbase.SetPrivate(ctx, to, privateGuest, j.guest, j.diags)
 	}
-	framework.SetPrivate(ctx, to, privateMade, j.made, j.diags)
-	framework.SetPrivate(ctx, to, privateKept, j.kept, j.diags)
-	framework.SetPrivate(ctx, to, privateInherited, j.inherited, j.diags)
+	tfbase.SetPrivate(ctx, to, privateMade, j.made, j.diags)
+	tfbase.SetPrivate(ctx, to, privateKept, j.kept, j.diags)
+	tfbase.SetPrivate(ctx, to, privateInherited, j.inherited, j.diags)
 }
 
 // takeBack removes a security group that was made and could not be filled: nothing
@@ -206,7 +207,7 @@ func (j *job) takeBack(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), takeBackTime)
 	defer cancel()
 	j.was, j.want = j.want, ruleset{managed: j.want.managed}
-	framework.AddWarning(j.diags, "remove "+j.scope.String()+", which this apply created", j.clear(ctx))
+	explain.AddWarning(j.diags, "remove "+j.scope.String()+", which this apply created", j.clear(ctx))
 }
 
 // clear removes what is the resource's, and the security group if it was made

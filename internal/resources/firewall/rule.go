@@ -10,9 +10,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/resources/firewall/plan"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 const (
@@ -92,10 +92,10 @@ func ruleValue(r proxmox.FirewallRule) types.Object {
 	}
 	return types.ObjectValueMust(ruleTypes, map[string]attr.Value{
 		"direction": types.StringValue(r.Type), "action": types.StringValue(r.Action), "enabled": enabled,
-		"macro": framework.TextOrNull(r.Macro), "protocol": framework.TextOrNull(r.Protocol),
-		"source_port": framework.TextOrNull(r.SourcePort), "destination_port": framework.TextOrNull(r.DestinationPort), "icmp_type": framework.TextOrNull(r.ICMPType),
-		"source": framework.TextOrNull(r.Source), "destination": framework.TextOrNull(r.Destination),
-		"interface": framework.TextOrNull(r.Interface), "log_level": framework.TextOrNull(r.LogLevel), "comment": framework.TextOrNull(r.Comment),
+		"macro": tfbase.TextOrNull(r.Macro), "protocol": tfbase.TextOrNull(r.Protocol),
+		"source_port": tfbase.TextOrNull(r.SourcePort), "destination_port": tfbase.TextOrNull(r.DestinationPort), "icmp_type": tfbase.TextOrNull(r.ICMPType),
+		"source": tfbase.TextOrNull(r.Source), "destination": tfbase.TextOrNull(r.Destination),
+		"interface": tfbase.TextOrNull(r.Interface), "log_level": tfbase.TextOrNull(r.LogLevel), "comment": tfbase.TextOrNull(r.Comment),
 	})
 }
 

@@ -11,8 +11,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/computed"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/computed"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // Schema describes the resource.
@@ -29,7 +30,7 @@ func (r *Resource) Schema(_ context.Context, _ resource.SchemaRequest, resp *res
 		Attributes: map[string]schema.Attribute{
 			"id":      computed.String("The firewall's scope and import id, such as `vm/20001`, `node/pve1`, `cluster` or `security_group/web`, followed by `:tag` if only tagged rules are managed."),
 			"scope":   scopeAttribute(),
-			"reapply": framework.ReapplyAttribute(),
+			"reapply": tfbase.ReapplyAttribute(),
 			"foreign": schema.BoolAttribute{
 				Optional: true,
 				MarkdownDescription: "Must be `true` for the firewall of a node or the cluster, and for a security group. It confirms that the resource changes something that belongs to " +
@@ -90,13 +91,13 @@ func scopeAttribute() schema.Attribute {
 		MarkdownDescription: "What the firewall belongs to. Set exactly one attribute. Changing this forces replacement.",
 		Attributes: map[string]schema.Attribute{
 			"vm": schema.Int64Attribute{
-				Optional: true, Validators: []validator.Int64{framework.VMID()}, MarkdownDescription: "The id of a virtual machine.",
+				Optional: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: "The id of a virtual machine.",
 			},
 			"container": schema.Int64Attribute{
-				Optional: true, Validators: []validator.Int64{framework.VMID()}, MarkdownDescription: "The id of a container.",
+				Optional: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: "The id of a container.",
 			},
 			"node": schema.StringAttribute{
-				Optional: true, Validators: []validator.String{framework.NodeName()}, MarkdownDescription: "The name of a node.",
+				Optional: true, Validators: []validator.String{validators.NodeName()}, MarkdownDescription: "The name of a node.",
 			},
 			"cluster": schema.BoolAttribute{
 				Optional: true, MarkdownDescription: "`true` for the cluster.",

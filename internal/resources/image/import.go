@@ -8,16 +8,16 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
-	"terraform-provider-proxmox/internal/framework/files"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/storagefiles"
 )
 
 // ImportState takes over a file by its volume id, with the node before it where several
 // nodes have a storage of that name: "pve1/local:iso/debian.iso". Where it comes from is
 // said by the configuration, with which the next apply has PVE compare it.
 func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
-	found, file, ok := files.Import(ctx, &r.ResourceBase, req, resp, splitVolume)
+	found, file, ok := storagefiles.Import(ctx, &r.ResourceBase, req, resp, splitVolume)
 	if !ok {
 		return
 	}

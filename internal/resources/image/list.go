@@ -9,11 +9,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/files"
-	"terraform-provider-proxmox/internal/framework/listing"
-	"terraform-provider-proxmox/internal/framework/seeds"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/seedconfig"
+	"terraform-provider-proxmox/internal/storagefiles"
+	"terraform-provider-proxmox/internal/tfbase/listing"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 var _ tflist.ListResourceWithConfigure = (*listResource)(nil)
@@ -38,10 +38,10 @@ func (l *listResource) ListResourceConfigSchema(_ context.Context, _ tflist.List
 			"cannot be read, such as an offline node.",
 		Attributes: map[string]schema.Attribute{
 			"node": schema.StringAttribute{
-				Optional: true, Validators: []validator.String{framework.NodeName()}, MarkdownDescription: "Only files that are available on this node.",
+				Optional: true, Validators: []validator.String{validators.NodeName()}, MarkdownDescription: "Only files that are available on this node.",
 			},
 			"storage": schema.StringAttribute{
-				Optional: true, Validators: []validator.String{framework.StorageName()}, MarkdownDescription: "Only files on this storage.",
+				Optional: true, Validators: []validator.String{validators.StorageName()}, MarkdownDescription: "Only files on this storage.",
 			},
 			"content": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{stringvalidator.OneOf("import", "iso", "vztmpl")},
@@ -62,7 +62,7 @@ func (l *listResource) List(ctx context.Context, req tflist.ListRequest, stream 
 	if !filter.Content.IsNull() {
 		contents = []string{filter.Content.ValueString()}
 	}
-	census := files.Census{Client: client, Node: filter.Node.ValueString(), Storage: filter.Storage.ValueString(), Contents: contents, Wants: isNoSeed}
+	census := storagefiles.Census{Client: client, Node: filter.Node.ValueString(), Storage: filter.Storage.ValueString(), Contents: contents, Wants: isNoSeed}
 	search := listing.Search{
 		Kind: &l.Resource, Doing: "list images", Timeout: l.Data.Timeouts.Read,
 		Candidates: func(ctx context.Context) ([]listing.Candidate, error) { return candidates(ctx, &census) },
@@ -71,12 +71,12 @@ func (l *listResource) List(ctx context.Context, req tflist.ListRequest, stream 
 }
 
 func isNoSeed(volume proxmox.Volume) bool {
-	_, seed := seeds.ParseName(volume.VolID)
+	_, seed := seedconfig.ParseName(volume.VolID)
 	return !seed
 }
 
 // candidates are all files, after what could not be read.
-func candidates(ctx context.Context, census *files.Census) ([]listing.Candidate, error) {
+func candidates(ctx context.Context, census *storagefiles.Census) ([]listing.Candidate, error) {
 	found, gaps, err := census.Search(ctx)
 	if err != nil {
 		return nil, err

@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // localFile is a file of this machine as it was when it was read.
@@ -106,7 +106,7 @@ func (u *upload) Read(p []byte) (n int, err error) {
 	}
 	const steps = 10
 	if before := u.read * steps / max(u.size, 1); (u.read+int64(n))*steps/max(u.size, 1) > before {
-		framework.Log(u.ctx, fmt.Sprintf("uploaded %d of %d bytes of %s", u.read+int64(n), u.size, u.path), nil)
+		tfbase.Log(u.ctx, fmt.Sprintf("uploaded %d of %d bytes of %s", u.read+int64(n), u.size, u.path), nil)
 	}
 	u.read += int64(n)
 	return n, err

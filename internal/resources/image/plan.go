@@ -13,9 +13,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // ModifyPlan decides whether the file is loaded, or another one, and checks that it can be.
@@ -26,13 +27,13 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		return
 	}
 	d := draft{diags: &resp.Diagnostics, creates: req.State.Raw.IsNull()}
-	d.config, d.plan = framework.Get[model](ctx, req.Config, d.diags), framework.Get[model](ctx, req.Plan, d.diags)
+	d.config, d.plan = tfbase.Get[model](ctx, req.Config, d.diags), tfbase.Get[model](ctx, req.Plan, d.diags)
 	if d.creates {
-		d.held, _ = framework.GetPrivate[string](ctx, req.Private, privateHeld, &resp.Diagnostics)
+		d.held, _ = tfbase.GetPrivate[string](ctx, req.Private, privateHeld, &resp.Diagnostics)
 	} else {
-		d.state = framework.Get[model](ctx, req.State, d.diags)
-		d.local, _ = framework.GetPrivate[localFile](ctx, req.Private, privateLocal, &resp.Diagnostics)
-		framework.SetPrivate(ctx, resp.Private, privateHeld, d.state.VolumeID.ValueString(), &resp.Diagnostics)
+		d.state = tfbase.Get[model](ctx, req.State, d.diags)
+		d.local, _ = tfbase.GetPrivate[localFile](ctx, req.Private, privateLocal, &resp.Diagnostics)
+		tfbase.SetPrivate(ctx, resp.Private, privateHeld, d.state.VolumeID.ValueString(), &resp.Diagnostics)
 	}
 	if resp.Diagnostics.HasError() {
 		return
@@ -85,7 +86,7 @@ func (d *draft) planNode(ctx context.Context, r *Resource) {
 		return
 	}
 	shared, err := r.Data.Client.View.IsShared(ctx, d.plan.Node.ValueString(), d.state.Storage.ValueString())
-	framework.AddAttributeError(d.diags, path.Root("node"), "list the storages of node "+d.plan.Node.ValueString(), err)
+	explain.AddAttributeError(d.diags, path.Root("node"), "list the storages of node "+d.plan.Node.ValueString(), err)
 	if !shared {
 		d.replace("node")
 	}
@@ -229,18 +230,18 @@ func verifies(state, plan model) bool {
 // check checks that the file can be put where it is to be.
 func (r *Resource) check(ctx context.Context, d *draft) {
 	client, node, storage, content := r.Data.Client, d.plan.Node.ValueString(), d.plan.Storage.ValueString(), d.plan.Content.ValueString()
-	if node == "" || !framework.CheckNode(ctx, client, node, path.Root("node"), d.diags) || storage == "" || content == "" {
+	if node == "" || !tfbase.CheckNode(ctx, client, node, path.Root("node"), d.diags) || storage == "" || content == "" {
 		return
 	}
 	storages, err := client.View.Storages(ctx, node)
 	if err != nil {
-		framework.AddAttributeError(d.diags, path.Root("storage"), "list the storages of node "+node, err)
+		explain.AddAttributeError(d.diags, path.Root("storage"), "list the storages of node "+node, err)
 		return
 	}
-	if _, ok := framework.FindStorage(ctx, client, storages, node, storage, content, path.Root("storage"), d.diags); !ok {
+	if _, ok := tfbase.FindStorage(ctx, client, storages, node, storage, content, path.Root("storage"), d.diags); !ok {
 		return
 	}
-	use := framework.Use{Capability: d.config.capability(), Action: "store files on " + storage, Scope: privileges.Scope{"storage": {storage}, "node": {node}}}
+	use := tfbase.Use{Capability: d.config.capability(), Action: "store files on " + storage, Scope: privileges.Scope{"storage": {storage}, "node": {node}}}
 	if !use.Check(ctx, client, d.diags) || d.plan.FileName.IsUnknown() {
 		return
 	}
@@ -251,7 +252,7 @@ func (r *Resource) check(ctx context.Context, d *draft) {
 	file := d.plan.file()
 	found, there, err := client.View.File(ctx, node, file.VolID())
 	if err != nil && !client.View.Expects("storage", storage, node) {
-		framework.AddAttributeError(d.diags, path.Root("storage"), "list the files of "+storage, err)
+		explain.AddAttributeError(d.diags, path.Root("storage"), "list the files of "+storage, err)
 	}
 	if there && d.held != file.VolID() {
 		addExists(d.diags, &proxmox.FileExistsError{File: file, Found: found})
@@ -283,7 +284,7 @@ func (r *Resource) checkVersion(ctx context.Context, d *draft) {
 		return
 	}
 	version, err := r.Data.Client.Cluster.Version(ctx)
-	framework.AddError(d.diags, "read the version of Proxmox VE", err)
+	explain.AddError(d.diags, "read the version of Proxmox VE", err)
 	if err == nil && !version.AtLeast(9, 1) {
 		d.diags.AddAttributeError(path.Root("file_name"), "Uncompressed container templates require Proxmox VE 9.1",
 			"The cluster has "+version.String()+". Give one that ends in .tar.gz, .tar.xz, .tar.zst or .tar.bz2.")
@@ -295,7 +296,7 @@ func (r *Resource) checkAppliance(ctx context.Context, d *draft) {
 	name := d.config.Appliance.ValueString()
 	offered, err := r.Data.Client.View.Appliances(ctx, d.plan.Node.ValueString())
 	if err != nil {
-		framework.AddAttributeError(d.diags, path.Root("appliance"), "list the appliances", err)
+		explain.AddAttributeError(d.diags, path.Root("appliance"), "list the appliances", err)
 		return
 	}
 	if slices.Contains(offered, name) {

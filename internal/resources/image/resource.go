@@ -12,34 +12,35 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/seeds"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/seedconfig"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-var _ framework.Importable = (*Resource)(nil)
+var _ tfbase.Importable = (*Resource)(nil)
 
 // Resource is proxmox_image.
-type Resource struct{ framework.ResourceBase }
+type Resource struct{ tfbase.ResourceBase }
 
 // New returns the resource.
 func New() *Resource {
 	// On a storage that nodes share another one may look after the file.
-	return &Resource{framework.ResourceBase{Name: "image", MutableIdentity: true}}
+	return &Resource{tfbase.ResourceBase{Name: "image", MutableIdentity: true}}
 }
 
 // Create loads the file. Until it is whole there is nothing to keep in mind: PVE removes
 // what it has of one that is stopped, and a run that is killed leaves the whole file or
 // none. That is found at the next plan, which says how to import it.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	plan, client := framework.Begin[model](ctx, r.Data, req.Plan, &resp.Diagnostics)
+	plan, client := tfbase.Begin[model](ctx, r.Data, req.Plan, &resp.Diagnostics)
 	if client == nil {
 		return
 	}
-	ctx, cancel := framework.Bounded(ctx, plan.Timeouts.Create, r.Data.Timeouts.Create, &resp.Diagnostics)
+	ctx, cancel := tfbase.Bounded(ctx, plan.Timeouts.Create, r.Data.Timeouts.Create, &resp.Diagnostics)
 	defer cancel()
 
 	file := plan.file()
@@ -51,7 +52,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 			resp.Diagnostics.AddAttributeError(path.Root("source_file"), "The file cannot be read", err.Error())
 			return
 		}
-		framework.SetPrivate(ctx, resp.Private, privateLocal, local, &resp.Diagnostics)
+		tfbase.SetPrivate(ctx, resp.Private, privateLocal, local, &resp.Diagnostics)
 	}
 	source, digest := plan.source(ctx, local), plan.digest(local)
 	if plan.isStaged() {
@@ -63,7 +64,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		defer image.close()
 		source, digest = image.source(ctx, file.Name), types.StringValue(image.sha256)
 	}
-	by, err := client.Storage.Load(ctx, file, source, func(line string) { framework.Log(ctx, line, nil) })
+	by, err := client.Storage.Load(ctx, file, source, func(line string) { tfbase.Log(ctx, line, nil) })
 	if err != nil {
 		err = privileges.NameLack(ctx, client, err, plan.capability(), privileges.Scope{"storage": {file.Storage}, "node": {file.Node}})
 		addLoadError(&resp.Diagnostics, file, err)
@@ -75,9 +76,9 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		err = fmt.Errorf("storage %q of node %s does not list it", file.Storage, file.Node)
 	}
 	if err != nil {
-		framework.AddWarning(&resp.Diagnostics, "read the size of "+file.VolID()+", which the next refresh reports", err)
+		explain.AddWarning(&resp.Diagnostics, "read the size of "+file.VolID()+", which the next refresh reports", err)
 		plan.SizeBytes, plan.CreatedAt = types.Int64Null(), types.StringNull()
-		framework.SetPrivate(ctx, resp.Private, privateTask, by, &resp.Diagnostics)
+		tfbase.SetPrivate(ctx, resp.Private, privateTask, by, &resp.Diagnostics)
 	} else {
 		plan.see(found)
 	}
@@ -87,7 +88,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 
 // Read looks whether the file is still there, and the one that it was.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	state, client := framework.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
+	state, client := tfbase.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
 	if client == nil {
 		return
 	}
@@ -95,21 +96,21 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	if r.Data.KeepsState(ctx, &resp.Diagnostics) {
 		return
 	}
-	ctx, cancel := framework.Bounded(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, &resp.Diagnostics)
+	ctx, cancel := tfbase.Bounded(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, &resp.Diagnostics)
 	defer cancel()
 
 	volid := state.VolumeID.ValueString()
 	found, there, err := client.View.File(ctx, state.Node.ValueString(), volid)
 	switch {
 	case apierrors.IsUnavailable(err), apierrors.IsNoStorage(err) && !apierrors.IsNotFound(err):
-		framework.AddWarning(&resp.Diagnostics, "read "+volid+"; its last known state is kept", err)
+		explain.AddWarning(&resp.Diagnostics, "read "+volid+"; its last known state is kept", err)
 	case err != nil && !apierrors.IsNotFound(err):
-		framework.AddError(&resp.Diagnostics, "read "+volid, err)
+		explain.AddError(&resp.Diagnostics, "read "+volid, err)
 	case !there:
 		resp.Diagnostics.AddWarning(volid+" is gone", "The next apply downloads or uploads it again.")
 		resp.State.RemoveResource(ctx)
 	case !state.isSeen():
-		by, _ := framework.GetPrivate[codec.UPID](ctx, req.Private, privateTask, &resp.Diagnostics)
+		by, _ := tfbase.GetPrivate[codec.UPID](ctx, req.Private, privateTask, &resp.Diagnostics)
 		if !isLoaded(ctx, client, by, state.file(), found, &resp.Diagnostics) {
 			return
 		}
@@ -128,7 +129,7 @@ func isLoaded(ctx context.Context, client *proxmox.Client, by codec.UPID, file p
 		is, err = client.Storage.IsMadeBy(ctx, by, file, found)
 	}
 	if err != nil {
-		framework.AddWarning(diags, "find out whether "+file.VolID()+" is the file that this resource created", err)
+		explain.AddWarning(diags, "find out whether "+file.VolID()+" is the file that this resource created", err)
 	} else if !is {
 		diags.AddWarning("Cannot verify that "+file.VolID()+" is the file that this resource created",
 			fmt.Sprintf("It could not be listed after its creation. The current file has %d bytes and was written at %s, not by the task that downloaded or uploaded it. ", int64(found.Size), found.Written())+otherFile)
@@ -142,12 +143,12 @@ const otherFile = "The file is left unchanged. To keep it, remove the resource f
 
 // Update has PVE compare the file with a source that is new to it. Nothing else changes.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	plan := framework.Get[model](ctx, req.Plan, &resp.Diagnostics)
-	state, client := framework.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
+	plan := tfbase.Get[model](ctx, req.Plan, &resp.Diagnostics)
+	state, client := tfbase.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
 	if client == nil {
 		return
 	}
-	ctx, cancel := framework.Bounded(ctx, plan.Timeouts.Update, r.Data.Timeouts.Update, &resp.Diagnostics)
+	ctx, cancel := tfbase.Bounded(ctx, plan.Timeouts.Update, r.Data.Timeouts.Update, &resp.Diagnostics)
 	defer cancel()
 
 	if verifies(state, plan) {
@@ -157,12 +158,12 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 				err.Error()+".\n\nNothing was changed. To replace it with the configured file, run `terraform apply -replace=…` with the address of this resource.")
 			return
 		}
-		framework.AddError(&resp.Diagnostics, "compare "+plan.VolumeID.ValueString()+" with its source", err)
+		explain.AddError(&resp.Diagnostics, "compare "+plan.VolumeID.ValueString()+" with its source", err)
 	}
 	// Of a compressed file nothing else tells that it has changed since the upload.
-	held, _ := framework.GetPrivate[localFile](ctx, req.Private, privateLocal, &resp.Diagnostics)
+	held, _ := tfbase.GetPrivate[localFile](ctx, req.Private, privateLocal, &resp.Diagnostics)
 	if local, err := readLocal(plan.SourceFile.ValueString(), localFile{}); err == nil && (plan.Compression.IsNull() || held.SHA256 == "" || held.SHA256 == local.SHA256) {
-		framework.SetPrivate(ctx, resp.Private, privateLocal, local, &resp.Diagnostics)
+		tfbase.SetPrivate(ctx, resp.Private, privateLocal, local, &resp.Diagnostics)
 	}
 	if resp.Diagnostics.HasError() {
 		return
@@ -174,18 +175,18 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 // Delete deletes the file, unless somebody has put another one in its place, or may have,
 // or a VM has it in a drive. It returns without an error where it is gone.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	state, client := framework.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
+	state, client := tfbase.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
 	if client == nil {
 		return
 	}
-	ctx, cancel := framework.Bounded(ctx, state.Timeouts.Delete, r.Data.Timeouts.Delete, &resp.Diagnostics)
+	ctx, cancel := tfbase.Bounded(ctx, state.Timeouts.Delete, r.Data.Timeouts.Delete, &resp.Diagnostics)
 	defer cancel()
 
 	node, file := state.Node.ValueString(), state.written()
 	action := "delete " + file.VolID
 	if !state.isSeen() {
 		_, there, err := client.Storage.Volume(ctx, node, file.VolID)
-		framework.AddError(&resp.Diagnostics, action, err)
+		explain.AddError(&resp.Diagnostics, action, err)
 		if there {
 			resp.Diagnostics.AddError("Cannot "+action+": cannot verify that this resource created the file",
 				"It could not be listed after its creation. `terraform apply -refresh-only` tries to verify it. "+otherFile)
@@ -201,19 +202,19 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		resp.Diagnostics.AddError("Cannot "+action+": the file was replaced outside Terraform", other.Error()+". "+otherFile)
 		return
 	}
-	framework.AddError(&resp.Diagnostics, action, err)
+	explain.AddError(&resp.Diagnostics, action, err)
 }
 
 // isUsed reports whether VMs have an ISO image in their drives, or may have it, and adds
 // the error. Disk images and templates are copied: nobody names them afterwards.
 func isUsed(ctx context.Context, client *proxmox.Client, node, volid string, diags *diag.Diagnostics) bool {
-	users, err := seeds.Users(ctx, client, node, volid)
+	users, err := seedconfig.Users(ctx, client, node, volid)
 	if err != nil {
-		framework.AddError(diags, "delete "+volid, err)
+		explain.AddError(diags, "delete "+volid, err)
 		return true
 	}
 	if len(users) == 0 {
-		if snapshots, _ := seeds.InSnapshots(ctx, client, node, volid); snapshots != "" {
+		if snapshots, _ := seedconfig.InSnapshots(ctx, client, node, volid); snapshots != "" {
 			diags.AddWarning("Snapshots refer to the deleted ISO image", volid+" is in "+snapshots+". After a rollback, empty the VM's drive before it is started.")
 		}
 		return false
@@ -236,7 +237,7 @@ func addLoadError(diags *diag.Diagnostics, file proxmox.File, err error) {
 		diags.AddAttributeError(path.Root("checksum"), "Cannot create the image: checksum mismatch",
 			err.Error()+".\n\nThe file was discarded. Check whether the URL has a new version, and get its checksum from a source that you trust.")
 	default:
-		framework.AddError(diags, "load "+file.VolID(), err)
+		explain.AddError(diags, "load "+file.VolID(), err)
 	}
 }
 

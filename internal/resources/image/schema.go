@@ -13,8 +13,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/computed"
+	"terraform-provider-proxmox/internal/tfbase/computed"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 var (
@@ -35,11 +35,11 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			"has it in a drive. The [guide on images](../guides/images-and-templates.md) has more, including how to replace an image.",
 		Attributes: map[string]schema.Attribute{
 			"node": schema.StringAttribute{
-				Optional: true, Computed: true, Validators: []validator.String{framework.NodeName()},
+				Optional: true, Computed: true, Validators: []validator.String{validators.NodeName()},
 				MarkdownDescription: "The node that stores the file. On a shared storage, one file serves all nodes. Defaults to the provider's `defaults.node`.",
 			},
 			"storage": schema.StringAttribute{
-				Required: true, Validators: []validator.String{framework.StorageName()},
+				Required: true, Validators: []validator.String{validators.StorageName()},
 				MarkdownDescription: "The storage, which must allow the content type.",
 			},
 			"content": schema.StringAttribute{

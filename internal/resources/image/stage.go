@@ -17,8 +17,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 const (
@@ -168,7 +168,7 @@ func (s *staged) fill(ctx context.Context, image io.Reader, o origin) error {
 		}
 		digest.Write(buffer[:n])
 		if s.size += int64(n); s.size%progressStep < int64(n) {
-			framework.Log(ctx, fmt.Sprintf("prepared %d MiB of %s for the upload", s.size>>20, o), nil)
+			tfbase.Log(ctx, fmt.Sprintf("prepared %d MiB of %s for the upload", s.size>>20, o), nil)
 		}
 		if err != nil {
 			s.sha256 = hex.EncodeToString(digest.Sum(nil))

@@ -17,9 +17,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/computed"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/computed"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 var (
@@ -28,10 +29,10 @@ var (
 )
 
 // Resource is proxmox_sdn_apply.
-type Resource struct{ framework.ResourceBase }
+type Resource struct{ tfbase.ResourceBase }
 
 // New returns the resource.
-func New() resource.Resource { return &Resource{framework.ResourceBase{Name: "sdn_apply"}} }
+func New() resource.Resource { return &Resource{tfbase.ResourceBase{Name: "sdn_apply"}} }
 
 type model struct {
 	Triggers types.Dynamic  `tfsdk:"triggers"`
@@ -62,13 +63,13 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		r.MayChange(ctx, req, resp)
 		return
 	}
-	plan := framework.Get[model](ctx, req.Plan, &resp.Diagnostics)
+	plan := tfbase.Get[model](ctx, req.Plan, &resp.Diagnostics)
 	plan.Applied = types.BoolValue(true)
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, &plan)...)
 	if r.Ready() && !resp.Plan.Raw.Equal(req.State.Raw) && r.MayChange(ctx, req, resp) {
-		use := framework.Use{Capability: "sdn_apply", Action: "apply the SDN configuration"}
+		use := tfbase.Use{Capability: "sdn_apply", Action: "apply the SDN configuration"}
 		if use.Check(ctx, r.Data.Client, &resp.Diagnostics) {
-			framework.AddError(&resp.Diagnostics, "read the pending SDN changes", expect(ctx, r.Data.Client))
+			explain.AddError(&resp.Diagnostics, "read the pending SDN changes", expect(ctx, r.Data.Client))
 		}
 		warnOfInterfaces(ctx, r.Data.Client, &resp.Diagnostics)
 	}
@@ -104,7 +105,7 @@ func expect(ctx context.Context, client *proxmox.Client) error {
 
 // Create applies what waits.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	plan, client := framework.Begin[model](ctx, r.Data, req.Plan, &resp.Diagnostics)
+	plan, client := tfbase.Begin[model](ctx, r.Data, req.Plan, &resp.Diagnostics)
 	if client != nil && apply(ctx, client, plan.Timeouts.Create, r.Data.Timeouts.Create, &resp.Diagnostics) {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	}
@@ -112,15 +113,15 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 
 // Read looks whether something waits.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	state, client := framework.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
+	state, client := tfbase.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
 	if client == nil || r.Data.KeepsState(ctx, &resp.Diagnostics) {
 		return
 	}
-	ctx, cancel := framework.Bounded(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, &resp.Diagnostics)
+	ctx, cancel := tfbase.Bounded(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, &resp.Diagnostics)
 	defer cancel()
 	waiting, err := anythingWaits(ctx, client)
 	if err != nil {
-		framework.AddError(&resp.Diagnostics, "read the pending SDN changes", err)
+		explain.AddError(&resp.Diagnostics, "read the pending SDN changes", err)
 		return
 	}
 	state.Applied = types.BoolValue(!waiting)
@@ -129,7 +130,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 
 // Update applies what waits.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	plan, client := framework.Begin[model](ctx, r.Data, req.Plan, &resp.Diagnostics)
+	plan, client := tfbase.Begin[model](ctx, r.Data, req.Plan, &resp.Diagnostics)
 	if client != nil && apply(ctx, client, plan.Timeouts.Update, r.Data.Timeouts.Update, &resp.Diagnostics) {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	}
@@ -137,21 +138,21 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 
 // Delete applies what waits: the deletion of what depended on this.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	state, client := framework.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
+	state, client := tfbase.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
 	if client != nil {
 		apply(ctx, client, state.Timeouts.Delete, r.Data.Timeouts.Delete, &resp.Diagnostics)
 	}
 }
 
 // apply has PVE apply all changes, if there are any, and reports whether that went well.
-func apply(ctx context.Context, client *proxmox.Client, own framework.OwnTimeout, otherwise time.Duration, diags *diag.Diagnostics) bool {
-	ctx, cancel := framework.Bounded(ctx, own, otherwise, diags)
+func apply(ctx context.Context, client *proxmox.Client, own tfbase.OwnTimeout, otherwise time.Duration, diags *diag.Diagnostics) bool {
+	ctx, cancel := tfbase.Bounded(ctx, own, otherwise, diags)
 	defer cancel()
 	waiting, err := anythingWaits(ctx, client)
 	if err == nil && waiting {
 		_, err = client.Objects.Change(ctx, http.MethodPut, "/cluster/sdn", nil, nil)
 	}
-	framework.AddError(diags, "apply the SDN configuration", err)
+	explain.AddError(diags, "apply the SDN configuration", err)
 	if err == nil && waiting {
 		warnOfNodes(ctx, client, diags)
 	}
@@ -162,7 +163,7 @@ func apply(ctx context.Context, client *proxmox.Client, own framework.OwnTimeout
 // nothing waits any more. Nodes that cannot be asked get them when they are back.
 func warnOfNodes(ctx context.Context, client *proxmox.Client, diags *diag.Diagnostics) {
 	nodes, err := client.View.Nodes(ctx)
-	framework.AddWarning(diags, "check the SDN status of the nodes", err)
+	explain.AddWarning(diags, "check the SDN status of the nodes", err)
 	var lacking []string
 	for _, node := range nodes {
 		if !node.Online() {

@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework/files"
-	"terraform-provider-proxmox/internal/framework/seeds"
+	"terraform-provider-proxmox/internal/seedconfig"
+	"terraform-provider-proxmox/internal/storagefiles"
 )
 
 // ImportState takes over an image by its volume id, with the node before it
@@ -17,7 +17,7 @@ import (
 // What is in the image cannot be read, but its name holds a digest: an
 // unchanged configuration uploads nothing.
 func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
-	found, name, ok := files.Import(ctx, &r.ResourceBase, req, resp, parseName)
+	found, name, ok := storagefiles.Import(ctx, &r.ResourceBase, req, resp, parseName)
 	if !ok {
 		return
 	}
@@ -29,8 +29,8 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 	}
 }
 
-func parseName(volid string) (seeds.Name, error) {
-	name, ours := seeds.ParseName(volid)
+func parseName(volid string) (seedconfig.Name, error) {
+	name, ours := seedconfig.ParseName(volid)
 	if !ours {
 		return name, errors.New("it is not a seed of this provider: give the volume id, such as seeds:iso/<uid>-<sha256>.iso, or node/volume id")
 	}

@@ -8,25 +8,25 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/seeds"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/seedconfig"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // compose makes the image that is configured and completes the plan with what
 // is known of it then.
-func compose(config model, plan *model) (seeds.Image, seeds.Name, error) {
+func compose(config model, plan *model) (seedconfig.Image, seedconfig.Name, error) {
 	if plan.UID.IsUnknown() {
 		plan.UID = types.StringValue(codec.NewUID())
 	}
-	made, err := config.Image(seeds.Context{Owner: plan.UID.ValueString()})
+	made, err := config.Image(seedconfig.Context{Owner: plan.UID.ValueString()})
 	if err != nil {
-		return seeds.Image{}, seeds.Name{}, err
+		return seedconfig.Image{}, seedconfig.Name{}, err
 	}
-	name := seeds.Name{Storage: plan.Storage.ValueString(), UID: plan.UID.ValueString(), Digest: made.Digest}
+	name := seedconfig.Name{Storage: plan.Storage.ValueString(), UID: plan.UID.ValueString(), Digest: made.Digest}
 	plan.Settle(name, made.InstanceID, made.Size())
 	return made, name, nil
 }
@@ -48,9 +48,9 @@ func (k *keeper) replace(ctx context.Context, config, state model, plan *model, 
 		return outdated
 	}
 	fresh := image{plan.Node.ValueString(), name.String()}
-	stored, err := seeds.Put(ctx, k.client, fresh.Node, name, made)
+	stored, err := seedconfig.Put(ctx, k.client, fresh.Node, name, made)
 	if err != nil {
-		framework.AddError(k.diags, "upload the seed "+fresh.VolID, err)
+		explain.AddError(k.diags, "upload the seed "+fresh.VolID, err)
 		if !proxmox.IsStoreRefused(err) {
 			outdated = append(outdated, fresh)
 		}
@@ -71,13 +71,13 @@ func (k keeper) collect(ctx context.Context, outdated []image) []image {
 		unused := err == nil && len(users) == 0
 		if unused {
 			var snapshots string
-			snapshots, err = seeds.InSnapshots(ctx, k.client, each.Node, each.VolID)
+			snapshots, err = seedconfig.InSnapshots(ctx, k.client, each.Node, each.VolID)
 			unused = err == nil && snapshots == ""
 		}
 		if unused {
 			err = k.client.Storage.Delete(ctx, each.Node, each.VolID)
 		}
-		framework.AddWarning(k.diags, "delete the outdated seed "+each.VolID, err)
+		explain.AddWarning(k.diags, "delete the outdated seed "+each.VolID, err)
 		return unused && err == nil
 	})
 }
@@ -89,12 +89,12 @@ func (k keeper) remove(ctx context.Context, held image) {
 	action := "delete the seed " + held.VolID
 	users, err := k.users(ctx, held)
 	if err != nil {
-		framework.AddError(k.diags, action, err)
+		explain.AddError(k.diags, action, err)
 		return
 	}
-	snapshots, err := seeds.InSnapshots(ctx, k.client, held.Node, held.VolID)
+	snapshots, err := seedconfig.InSnapshots(ctx, k.client, held.Node, held.VolID)
 	if err != nil {
-		framework.AddError(k.diags, action, err)
+		explain.AddError(k.diags, action, err)
 		return
 	}
 	if snapshots != "" {
@@ -107,7 +107,7 @@ func (k keeper) remove(ctx context.Context, held image) {
 			continue
 		}
 		if err := lifecycle.Eject(ctx, k.client, user, held.VolID); err != nil {
-			framework.AddError(k.diags, fmt.Sprintf("eject the seed %s from %s", held.VolID, user), err)
+			explain.AddError(k.diags, fmt.Sprintf("eject the seed %s from %s", held.VolID, user), err)
 			return
 		}
 	}
@@ -117,12 +117,12 @@ func (k keeper) remove(ctx context.Context, held image) {
 	switch {
 	case err != nil:
 	case len(users) > 0:
-		seeds.AddInUse(k.diags, held.VolID, users)
+		seedconfig.AddInUse(k.diags, held.VolID, users)
 		return
 	default:
 		err = k.client.Storage.Delete(ctx, held.Node, held.VolID)
 	}
-	framework.AddError(k.diags, action, err)
+	explain.AddError(k.diags, action, err)
 }
 
 // strays are images of the resource that no state knows: of an update that was killed
@@ -131,11 +131,11 @@ func (k keeper) strays(ctx context.Context, state model, known []image) []image 
 	node := state.Node.ValueString()
 	images, err := k.client.Storage.Content(ctx, node, state.Storage.ValueString(), "iso")
 	if err != nil && !apierrors.IsNoStorage(err) {
-		framework.AddWarning(k.diags, "look for images that an interrupted run left", err)
+		explain.AddWarning(k.diags, "look for images that an interrupted run left", err)
 	}
 	var strays []image
 	for _, each := range images {
-		found, ok := seeds.ParseName(each.VolID)
+		found, ok := seedconfig.ParseName(each.VolID)
 		stray := image{node, each.VolID}
 		if ok && found.UID == state.UID.ValueString() && !slices.Contains(known, stray) {
 			strays = append(strays, stray)
@@ -145,5 +145,5 @@ func (k keeper) strays(ctx context.Context, state model, known []image) []image 
 }
 
 func (k keeper) users(ctx context.Context, held image) ([]proxmox.VolumeUser, error) {
-	return seeds.Users(ctx, k.client, held.Node, held.VolID)
+	return seedconfig.Users(ctx, k.client, held.Node, held.VolID)
 }

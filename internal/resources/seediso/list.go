@@ -11,11 +11,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/files"
-	"terraform-provider-proxmox/internal/framework/listing"
-	"terraform-provider-proxmox/internal/framework/seeds"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/seedconfig"
+	"terraform-provider-proxmox/internal/storagefiles"
+	"terraform-provider-proxmox/internal/tfbase/listing"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 var _ tflist.ListResourceWithConfigure = (*listResource)(nil)
@@ -40,10 +40,10 @@ func (l *listResource) ListResourceConfigSchema(_ context.Context, _ tflist.List
 			"node, and the seeds that may belong to a VM there.",
 		Attributes: map[string]schema.Attribute{
 			"node": schema.StringAttribute{
-				Optional: true, Validators: []validator.String{framework.NodeName()}, MarkdownDescription: "Only images that are available on this node.",
+				Optional: true, Validators: []validator.String{validators.NodeName()}, MarkdownDescription: "Only images that are available on this node.",
 			},
 			"storage": schema.StringAttribute{
-				Optional: true, Validators: []validator.String{framework.StorageName()}, MarkdownDescription: "Only images on this storage.",
+				Optional: true, Validators: []validator.String{validators.StorageName()}, MarkdownDescription: "Only images on this storage.",
 			},
 		},
 	}
@@ -59,7 +59,7 @@ func (l *listResource) List(ctx context.Context, req tflist.ListRequest, stream 
 	search := listing.Search{
 		Kind: &l.Resource, Doing: "list seeds", Timeout: l.Data.Timeouts.Read,
 		Candidates: func(ctx context.Context) ([]listing.Candidate, error) {
-			c := census{bounds: l.Data.VMIDRange, files: files.Census{
+			c := census{bounds: l.Data.VMIDRange, files: storagefiles.Census{
 				Client: client, Node: filter.Node.ValueString(), Storage: filter.Storage.ValueString(), Contents: []string{"iso"}, Wants: isSeed,
 			}}
 			return c.candidates(ctx)
@@ -69,13 +69,13 @@ func (l *listResource) List(ctx context.Context, req tflist.ListRequest, stream 
 }
 
 func isSeed(volume proxmox.Volume) bool {
-	_, ours := seeds.ParseName(volume.VolID)
+	_, ours := seedconfig.ParseName(volume.VolID)
 	return ours
 }
 
 // census finds the seeds of the cluster.
 type census struct {
-	files  files.Census
+	files  storagefiles.Census
 	bounds proxmox.VMIDRange
 }
 
@@ -100,7 +100,7 @@ func (c *census) candidates(ctx context.Context) ([]listing.Candidate, error) {
 	var doubtful []string
 	var reason error
 	for _, each := range found {
-		name, _ := seeds.ParseName(each.VolID)
+		name, _ := seedconfig.ParseName(each.VolID)
 		owner := slices.IndexFunc(unread, func(u listing.Unread) bool { return c.files.Shared(name.Storage) || u.Node == each.Node })
 		switch {
 		case guests[name.UID]:

@@ -9,13 +9,13 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/seeds"
+	"terraform-provider-proxmox/internal/seedconfig"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // model is the resource's configuration, plan or state.
 type model struct {
-	seeds.Model
+	seedconfig.Model
 	UID      types.String   `tfsdk:"uid"`
 	Node     types.String   `tfsdk:"node"`
 	Timeouts timeouts.Value `tfsdk:"timeouts"`
@@ -39,8 +39,8 @@ type image struct {
 	VolID string `json:"volid"`
 }
 
-func loadOutdated(ctx context.Context, from framework.PrivateReader, diags *diag.Diagnostics) []image {
-	outdated, _ := framework.GetPrivate[[]image](ctx, from, privateOutdated, diags)
+func loadOutdated(ctx context.Context, from tfbase.PrivateReader, diags *diag.Diagnostics) []image {
+	outdated, _ := tfbase.GetPrivate[[]image](ctx, from, privateOutdated, diags)
 	return outdated
 }
 
@@ -52,5 +52,5 @@ func (m model) current() (image, bool) {
 // identify writes the identity: the image that is current, with no volume where
 // it was lost.
 func (m model) identify(ctx context.Context, identity *tfsdk.ResourceIdentity, diags *diag.Diagnostics) {
-	framework.SetIdentity(ctx, identity, map[string]attr.Value{"volume_id": m.VolumeID, "node": m.Node}, diags)
+	tfbase.SetIdentity(ctx, identity, map[string]attr.Value{"volume_id": m.VolumeID, "node": m.Node}, diags)
 }

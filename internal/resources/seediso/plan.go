@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/seeds"
+	"terraform-provider-proxmox/internal/seedconfig"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // ModifyPlan decides whether an image is uploaded, and checks that it can be. A
@@ -20,10 +20,10 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		return
 	}
 	d := draft{diags: &resp.Diagnostics, creates: req.State.Raw.IsNull()}
-	d.config, d.plan = framework.Get[model](ctx, req.Config, d.diags), framework.Get[model](ctx, req.Plan, d.diags)
+	d.config, d.plan = tfbase.Get[model](ctx, req.Config, d.diags), tfbase.Get[model](ctx, req.Plan, d.diags)
 	if !d.creates {
-		d.state = framework.Get[model](ctx, req.State, d.diags)
-		d.wasGiven, _ = framework.GetPrivate[bool](ctx, req.Private, privateGiven, &resp.Diagnostics)
+		d.state = tfbase.Get[model](ctx, req.State, d.diags)
+		d.wasGiven, _ = tfbase.GetPrivate[bool](ctx, req.Private, privateGiven, &resp.Diagnostics)
 	}
 	if resp.Diagnostics.HasError() {
 		return
@@ -45,7 +45,7 @@ type draft struct {
 	diags    *diag.Diagnostics
 }
 
-func (d *draft) planNode(data *framework.ProviderData) {
+func (d *draft) planNode(data *tfbase.ProviderData) {
 	switch {
 	case !d.config.Node.IsNull():
 		d.plan.Node = d.config.Node
@@ -62,10 +62,10 @@ func (d *draft) planNode(data *framework.ProviderData) {
 // in place of one that was lost or changed gets a new name.
 func (d *draft) planImage(ctx context.Context) {
 	_, there := d.state.current()
-	planned, err := seeds.Draft{
+	planned, err := seedconfig.Draft{
 		Config: d.config.Model, State: d.state.Model, There: there, WasGiven: d.wasGiven,
 		Moved:   !d.plan.Node.Equal(d.state.Node) || !d.plan.Storage.Equal(d.state.Storage),
-		Context: &seeds.Context{Owner: d.state.UID.ValueString()}, SameContext: true,
+		Context: &seedconfig.Context{Owner: d.state.UID.ValueString()}, SameContext: true,
 	}.Plan(ctx)
 	if err != nil {
 		d.diags.AddError("Cannot build the seed image", err.Error())
@@ -86,8 +86,8 @@ func (r *Resource) check(ctx context.Context, d *draft) {
 	if client == nil || node.IsUnknown() || node.ValueString() == "" {
 		return
 	}
-	if !framework.CheckNode(ctx, client, node.ValueString(), path.Root("node"), d.diags) || storage.IsUnknown() {
+	if !tfbase.CheckNode(ctx, client, node.ValueString(), path.Root("node"), d.diags) || storage.IsUnknown() {
 		return
 	}
-	seeds.CheckStorage(ctx, client, node.ValueString(), storage.ValueString(), path.Root("storage"), d.diags)
+	seedconfig.CheckStorage(ctx, client, node.ValueString(), storage.ValueString(), path.Root("storage"), d.diags)
 }

@@ -7,31 +7,32 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/seeds"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/seedconfig"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-var _ framework.Importable = (*Resource)(nil)
+var _ tfbase.Importable = (*Resource)(nil)
 
 // Resource is proxmox_seed_iso.
-type Resource struct{ framework.ResourceBase }
+type Resource struct{ tfbase.ResourceBase }
 
 // New returns the resource.
 func New() *Resource {
 	// Another content is another image, which takes the place of the old one.
-	return &Resource{framework.ResourceBase{Name: "seed_iso", MutableIdentity: true}}
+	return &Resource{tfbase.ResourceBase{Name: "seed_iso", MutableIdentity: true}}
 }
 
 // Create uploads the image.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	config := framework.Get[model](ctx, req.Config, &resp.Diagnostics)
-	plan, client := framework.Begin[model](ctx, r.Data, req.Plan, &resp.Diagnostics)
+	config := tfbase.Get[model](ctx, req.Config, &resp.Diagnostics)
+	plan, client := tfbase.Begin[model](ctx, r.Data, req.Plan, &resp.Diagnostics)
 	if client == nil {
 		return
 	}
-	ctx, cancel := framework.Bounded(ctx, plan.Timeouts.Create, r.Data.Timeouts.Create, &resp.Diagnostics)
+	ctx, cancel := tfbase.Bounded(ctx, plan.Timeouts.Create, r.Data.Timeouts.Create, &resp.Diagnostics)
 	defer cancel()
 
 	image, name, err := compose(config, &plan)
@@ -43,25 +44,25 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	// next run can delete it.
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	plan.identify(ctx, resp.Identity, &resp.Diagnostics)
-	framework.SetPrivate(ctx, resp.Private, privateGiven, !config.InstanceID.IsNull(), &resp.Diagnostics)
+	tfbase.SetPrivate(ctx, resp.Private, privateGiven, !config.InstanceID.IsNull(), &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	stored, err := seeds.Put(ctx, client, plan.Node.ValueString(), name, image)
+	stored, err := seedconfig.Put(ctx, client, plan.Node.ValueString(), name, image)
 	if err != nil {
-		framework.AddError(&resp.Diagnostics, "upload the seed "+name.String(), err)
+		explain.AddError(&resp.Diagnostics, "upload the seed "+name.String(), err)
 		if proxmox.IsStoreRefused(err) {
 			resp.State.RemoveResource(ctx)
 		}
 		return
 	}
-	framework.SetPrivate(ctx, resp.Private, privateCTime, int64(stored.CTime), &resp.Diagnostics)
+	tfbase.SetPrivate(ctx, resp.Private, privateCTime, int64(stored.CTime), &resp.Diagnostics)
 }
 
 // Read looks whether the image is still there. One that is missing, or was written by
 // somebody else, is replaced by a new one at the next apply.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	state, client := framework.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
+	state, client := tfbase.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
 	if client == nil {
 		return
 	}
@@ -70,21 +71,21 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	if !there || r.Data.KeepsState(ctx, &resp.Diagnostics) {
 		return
 	}
-	ctx, cancel := framework.Bounded(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, &resp.Diagnostics)
+	ctx, cancel := tfbase.Bounded(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, &resp.Diagnostics)
 	defer cancel()
 
-	found, err := seeds.Look(ctx, client, held.Node, held.VolID)
+	found, err := seedconfig.Look(ctx, client, held.Node, held.VolID)
 	size, ctime := int64(found.Size), int64(found.CTime)
-	written, _ := framework.GetPrivate[int64](ctx, req.Private, privateCTime, &resp.Diagnostics)
+	written, _ := tfbase.GetPrivate[int64](ctx, req.Private, privateCTime, &resp.Diagnostics)
 	switch {
 	case apierrors.IsUnavailable(err):
-		framework.AddWarning(&resp.Diagnostics, "read the seed "+held.VolID+"; its last known state is kept", err)
+		explain.AddWarning(&resp.Diagnostics, "read the seed "+held.VolID+"; its last known state is kept", err)
 	case err != nil:
-		framework.AddError(&resp.Diagnostics, "read the seed "+held.VolID, err)
+		explain.AddError(&resp.Diagnostics, "read the seed "+held.VolID, err)
 	case size != state.Size.ValueInt64(), written != 0 && written != ctime:
 		r.drifted(ctx, state, size, resp)
 	case written == 0:
-		framework.SetPrivate(ctx, resp.Private, privateCTime, ctime, &resp.Diagnostics)
+		tfbase.SetPrivate(ctx, resp.Private, privateCTime, ctime, &resp.Diagnostics)
 	}
 }
 
@@ -95,7 +96,7 @@ func (r *Resource) drifted(ctx context.Context, state model, size int64, resp *r
 	if size != 0 {
 		summary = "The seed " + held.VolID + " was changed outside Terraform"
 		outdated := append(loadOutdated(ctx, resp.Private, &resp.Diagnostics), held)
-		framework.SetPrivate(ctx, resp.Private, privateOutdated, outdated, &resp.Diagnostics)
+		tfbase.SetPrivate(ctx, resp.Private, privateOutdated, outdated, &resp.Diagnostics)
 	}
 	resp.Diagnostics.AddWarning(summary, detail)
 	state.Lose()
@@ -105,27 +106,27 @@ func (r *Resource) drifted(ctx context.Context, state model, size int64, resp *r
 // Update uploads another image beside the old one, which VMs use until they
 // have changed over. What earlier updates left goes now.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	config := framework.Get[model](ctx, req.Config, &resp.Diagnostics)
-	plan := framework.Get[model](ctx, req.Plan, &resp.Diagnostics)
+	config := tfbase.Get[model](ctx, req.Config, &resp.Diagnostics)
+	plan := tfbase.Get[model](ctx, req.Plan, &resp.Diagnostics)
 	outdated := loadOutdated(ctx, req.Private, &resp.Diagnostics)
-	state, client := framework.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
+	state, client := tfbase.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
 	if client == nil {
 		return
 	}
-	ctx, cancel := framework.Bounded(ctx, plan.Timeouts.Update, r.Data.Timeouts.Update, &resp.Diagnostics)
+	ctx, cancel := tfbase.Bounded(ctx, plan.Timeouts.Update, r.Data.Timeouts.Update, &resp.Diagnostics)
 	defer cancel()
 
 	k := keeper{client: client, diags: &resp.Diagnostics}
 	outdated = k.collect(ctx, outdated)
 	if plan.VolumeID.IsUnknown() {
 		outdated = k.replace(ctx, config, state, &plan, outdated)
-		framework.SetPrivate(ctx, resp.Private, privateCTime, k.ctime, &resp.Diagnostics)
+		tfbase.SetPrivate(ctx, resp.Private, privateCTime, k.ctime, &resp.Diagnostics)
 	}
-	framework.SetPrivate(ctx, resp.Private, privateOutdated, outdated, &resp.Diagnostics)
+	tfbase.SetPrivate(ctx, resp.Private, privateOutdated, outdated, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	framework.SetPrivate(ctx, resp.Private, privateGiven, !config.InstanceID.IsNull(), &resp.Diagnostics)
+	tfbase.SetPrivate(ctx, resp.Private, privateGiven, !config.InstanceID.IsNull(), &resp.Diagnostics)
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	plan.identify(ctx, resp.Identity, &resp.Diagnostics)
 }
@@ -134,11 +135,11 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 // success.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	images := loadOutdated(ctx, req.Private, &resp.Diagnostics)
-	state, client := framework.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
+	state, client := tfbase.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
 	if client == nil {
 		return
 	}
-	ctx, cancel := framework.Bounded(ctx, state.Timeouts.Delete, r.Data.Timeouts.Delete, &resp.Diagnostics)
+	ctx, cancel := tfbase.Bounded(ctx, state.Timeouts.Delete, r.Data.Timeouts.Delete, &resp.Diagnostics)
 	defer cancel()
 
 	if held, there := state.current(); there {

@@ -9,16 +9,16 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/computed"
-	"terraform-provider-proxmox/internal/framework/seeds"
+	"terraform-provider-proxmox/internal/seedconfig"
+	"terraform-provider-proxmox/internal/tfbase/computed"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // Schema describes the resource.
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
-	attributes := seeds.Form{HostName: "If omitted, cloud-init keeps the host name of the disk image."}.Attributes()
+	attributes := seedconfig.Form{HostName: "If omitted, cloud-init keeps the host name of the disk image."}.Attributes()
 	attributes["node"] = schema.StringAttribute{
-		Optional: true, Computed: true, Validators: []validator.String{framework.NodeName()},
+		Optional: true, Computed: true, Validators: []validator.String{validators.NodeName()},
 		MarkdownDescription: "The node to upload the image to. On a storage that is not shared, only VMs on this node can use it. Defaults to the provider's `defaults.node`.",
 	}
 	attributes["uid"] = computed.String("The random id that the image's name begins with.")

@@ -7,15 +7,15 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // planGuest plans what becomes of a snapshot whose guest changes. Of a guest that is replaced
-// under its id it is taken again by an update, for the reason given at [framework.Reapply].
+// under its id it is taken again by an update, for the reason given at [tfbase.Reapply].
 func (r *Resource) planGuest(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	diags := &resp.Diagnostics
 	r.AddDeferredWarnings(diags)
-	config, state := framework.Get[model](ctx, req.Config, diags), framework.Get[model](ctx, req.State, diags)
+	config, state := tfbase.Get[model](ctx, req.Config, diags), tfbase.Get[model](ctx, req.State, diags)
 	switch {
 	case diags.HasError():
 	case config.VMID.Equal(state.VMID) && !config.UID.Equal(state.UID) && r.IsReplaced(int(state.VMID.ValueInt64())):

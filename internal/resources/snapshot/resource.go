@@ -13,21 +13,22 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/seeds"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/seedconfig"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-var _ framework.Importable = (*Resource)(nil)
+var _ tfbase.Importable = (*Resource)(nil)
 
 // Resource is proxmox_snapshot.
-type Resource struct{ framework.ResourceBase }
+type Resource struct{ tfbase.ResourceBase }
 
 // New returns the resource.
-func New() resource.Resource { return &Resource{framework.ResourceBase{Name: "snapshot"}} }
+func New() resource.Resource { return &Resource{tfbase.ResourceBase{Name: "snapshot"}} }
 
 // ModifyPlan refuses a snapshot that PVE could not make of a guest that is there.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
@@ -41,7 +42,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if !r.Ready() || !r.MayChange(ctx, req, resp) || !req.State.Raw.IsNull() || req.Plan.Raw.IsNull() {
 		return
 	}
-	plan := framework.Get[model](ctx, req.Plan, diags)
+	plan := tfbase.Get[model](ctx, req.Plan, diags)
 	if diags.HasError() || plan.VMID.IsUnknown() || !r.Data.RequireVMIDRange(diags) {
 		return
 	}
@@ -56,10 +57,10 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		return // A guest that is made in the same run is there when the snapshot is made.
 	}
 	if err != nil {
-		framework.AddAttributeError(diags, path.Root("vmid"), fmt.Sprintf("create a snapshot of guest %d", vmid), err)
+		explain.AddAttributeError(diags, path.Root("vmid"), fmt.Sprintf("create a snapshot of guest %d", vmid), err)
 		return
 	}
-	use := framework.Use{Capability: "snapshot", Action: "create the snapshot", Scope: privileges.Scope{"vmid": {strconv.Itoa(vmid)}}}
+	use := tfbase.Use{Capability: "snapshot", Action: "create the snapshot", Scope: privileges.Scope{"vmid": {strconv.Itoa(vmid)}}}
 	if !use.Check(ctx, r.Data.Client, diags) {
 		return
 	}
@@ -77,11 +78,11 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 // Create makes the snapshot.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	diags := &resp.Diagnostics
-	plan, client := framework.Begin[model](ctx, r.Data, req.Plan, diags)
+	plan, client := tfbase.Begin[model](ctx, r.Data, req.Plan, diags)
 	if client == nil {
 		return
 	}
-	ctx, cancel := framework.Bounded(ctx, plan.Timeouts.Create, r.Data.Timeouts.Create, diags)
+	ctx, cancel := tfbase.Bounded(ctx, plan.Timeouts.Create, r.Data.Timeouts.Create, diags)
 	defer cancel()
 	if plan.create(ctx, client, diags) {
 		diags.Append(resp.State.Set(context.WithoutCancel(ctx), &plan)...)
@@ -95,23 +96,23 @@ func (m *model) create(ctx context.Context, client *proxmox.Client, diags *diag.
 	action := fmt.Sprintf("create the snapshot %q of guest %d", name, vmid)
 	guest, err := lifecycle.Find(ctx, client, vmid, m.UID.ValueString())
 	if err != nil {
-		framework.AddError(diags, action, err)
+		explain.AddError(diags, action, err)
 		return false
 	}
 	made, err := lifecycle.Snapshot(ctx, client, guest, proxmox.SnapshotRequest{
 		Name: name, Description: m.Description.ValueString(), Memory: m.IncludeRAM.ValueBool(),
-	}, func(line string) { framework.Log(ctx, line, nil) })
+	}, func(line string) { tfbase.Log(ctx, line, nil) })
 	var taken *lifecycle.SnapshotExistsError
 	switch {
 	case errors.As(err, &taken):
-		framework.AddError(diags, action, err, fmt.Sprintf("An existing snapshot is not adopted. Choose another name, delete it, or import it: terraform import ADDRESS %d/%s", vmid, name))
+		explain.AddError(diags, action, err, fmt.Sprintf("An existing snapshot is not adopted. Choose another name, delete it, or import it: terraform import ADDRESS %d/%s", vmid, name))
 		return false
 	case err != nil && ctx.Err() != nil:
 		// PVE may still make it: the next apply finds it, or takes it again.
-		framework.AddError(diags, action, err)
+		explain.AddError(diags, action, err)
 		m.UID, m.Created, m.IncludeRAM = types.StringValue(guest.UID), types.StringNull(), types.BoolValue(m.IncludeRAM.ValueBool())
 	case err != nil:
-		framework.AddError(diags, action, err)
+		explain.AddError(diags, action, err)
 		return false
 	default:
 		m.take(guest, made)
@@ -122,7 +123,7 @@ func (m *model) create(ctx context.Context, client *proxmox.Client, diags *diag.
 // Read looks whether the snapshot is still there.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	diags := &resp.Diagnostics
-	state, client := framework.Begin[model](ctx, r.Data, req.State, diags)
+	state, client := tfbase.Begin[model](ctx, r.Data, req.State, diags)
 	if client == nil {
 		return
 	}
@@ -130,7 +131,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	if r.Data.KeepsState(ctx, diags) {
 		return
 	}
-	ctx, cancel := framework.Bounded(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, diags)
+	ctx, cancel := tfbase.Bounded(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, diags)
 	defer cancel()
 	vmid, name := int(state.VMID.ValueInt64()), state.Name.ValueString()
 	label := fmt.Sprintf("The snapshot %q of guest %d", name, vmid)
@@ -147,9 +148,9 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 	switch {
 	case apierrors.IsUnavailable(err), proxmox.HasStanding(err, proxmox.Unreachable):
-		framework.AddWarning(diags, "read the snapshot "+name+"; its last known state is kept", err)
+		explain.AddWarning(diags, "read the snapshot "+name+"; its last known state is kept", err)
 	case err != nil:
-		framework.AddError(diags, "read the snapshot "+name, err)
+		explain.AddError(diags, "read the snapshot "+name, err)
 	case !exists:
 		diags.AddWarning(label+" is gone", "It was deleted outside Terraform.")
 		resp.State.RemoveResource(ctx)
@@ -175,8 +176,8 @@ func isLost(err error) bool {
 // Update changes the description, or takes the snapshot again of a guest that was replaced.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	diags := &resp.Diagnostics
-	plan := framework.Get[model](ctx, req.Plan, diags)
-	state, client := framework.Begin[model](ctx, r.Data, req.State, diags)
+	plan := tfbase.Get[model](ctx, req.Plan, diags)
+	state, client := tfbase.Begin[model](ctx, r.Data, req.State, diags)
 	if client == nil {
 		return
 	}
@@ -184,7 +185,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	if plan.Created.IsUnknown() {
 		timeout, otherwise = plan.Timeouts.Create, r.Data.Timeouts.Create
 	}
-	ctx, cancel := framework.Bounded(ctx, timeout, otherwise, diags)
+	ctx, cancel := tfbase.Bounded(ctx, timeout, otherwise, diags)
 	defer cancel()
 	if plan.update(ctx, client, state, diags) {
 		diags.Append(resp.State.Set(context.WithoutCancel(ctx), &plan)...)
@@ -206,7 +207,7 @@ func (m *model) update(ctx context.Context, client *proxmox.Client, state model,
 	if err == nil && redescribed {
 		err = lifecycle.DescribeSnapshot(ctx, client, guest, name, m.Description.ValueString())
 	}
-	framework.AddError(diags, "update the snapshot "+name, err)
+	explain.AddError(diags, "update the snapshot "+name, err)
 	m.UID, m.Created = state.UID, state.Created
 	return err == nil
 }
@@ -214,24 +215,24 @@ func (m *model) update(ctx context.Context, client *proxmox.Client, state model,
 // Delete deletes the snapshot. What is gone is a success.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	diags := &resp.Diagnostics
-	state, client := framework.Begin[model](ctx, r.Data, req.State, diags)
+	state, client := tfbase.Begin[model](ctx, r.Data, req.State, diags)
 	if client == nil {
 		return
 	}
-	ctx, cancel := framework.Bounded(ctx, state.Timeouts.Delete, r.Data.Timeouts.Delete, diags)
+	ctx, cancel := tfbase.Bounded(ctx, state.Timeouts.Delete, r.Data.Timeouts.Delete, diags)
 	defer cancel()
 	name, same := state.Name.ValueString(), true
 	guest, err := lifecycle.Find(ctx, client, int(state.VMID.ValueInt64()), state.UID.ValueString())
 	if err == nil {
-		outdated := seeds.OnlyInSnapshot(ctx, client, guest, name, diags)
+		outdated := seedconfig.OnlyInSnapshot(ctx, client, guest, name, diags)
 		if same, err = lifecycle.DeleteSnapshot(ctx, client, guest, name, state.is); err == nil && same {
-			seeds.DeleteUnused(ctx, client, guest, outdated, diags)
+			seedconfig.DeleteUnused(ctx, client, guest, outdated, diags)
 		}
 	}
 	switch {
 	case isLost(err):
 	case err != nil:
-		framework.AddError(diags, "delete the snapshot "+name, err)
+		explain.AddError(diags, "delete the snapshot "+name, err)
 	case !same:
 		diags.AddWarning(fmt.Sprintf("The snapshot %q was gone already", name), "Another snapshot has its name, and was not deleted.")
 	}
@@ -265,7 +266,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 		err = fmt.Errorf("%s has no snapshot of that name", guest)
 	}
 	if err != nil {
-		framework.AddError(diags, fmt.Sprintf("import the snapshot %q", name), err)
+		explain.AddError(diags, fmt.Sprintf("import the snapshot %q", name), err)
 		return
 	}
 	diags.Append(resp.State.SetAttribute(ctx, path.Root("vmid"), id)...)

@@ -23,8 +23,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // model is the state.
@@ -50,7 +51,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			"guest. When the guest is replaced, the same apply takes a snapshot of the new guest under this name.",
 		Attributes: map[string]schema.Attribute{
 			"vmid": schema.Int64Attribute{
-				Required: true, Validators: []validator.Int64{framework.VMID()}, PlanModifiers: []planmodifier.Int64{int64planmodifier.RequiresReplace()},
+				Required: true, Validators: []validator.Int64{validators.VMID()}, PlanModifiers: []planmodifier.Int64{int64planmodifier.RequiresReplace()},
 				MarkdownDescription: "The guest's VMID, inside the provider's `vmid_range`. Changing this forces replacement.",
 			},
 			"uid": schema.StringAttribute{
@@ -92,7 +93,7 @@ func (r *Resource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRe
 }
 
 func (m *model) identify(ctx context.Context, identity *tfsdk.ResourceIdentity, diags *diag.Diagnostics) {
-	framework.SetIdentity(ctx, identity, map[string]attr.Value{"vmid": m.VMID, "name": m.Name}, diags)
+	tfbase.SetIdentity(ctx, identity, map[string]attr.Value{"vmid": m.VMID, "name": m.Name}, diags)
 }
 
 // take fills in what PVE has of the snapshot.

@@ -11,10 +11,12 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-type resource struct{ framework.EphemeralBase }
+type resource struct{ tfbase.EphemeralBase }
 
 type model struct {
 	Username types.String `tfsdk:"username"`
@@ -27,7 +29,7 @@ var _ ephemeral.EphemeralResourceWithConfigure = (*resource)(nil)
 
 // New returns the ephemeral resource proxmox_ticket.
 func New() ephemeral.EphemeralResource {
-	return &resource{framework.EphemeralBase{Name: "ticket"}}
+	return &resource{tfbase.EphemeralBase{Name: "ticket"}}
 }
 
 // Schema describes the ephemeral resource.
@@ -40,7 +42,7 @@ func (r *resource) Schema(_ context.Context, _ ephemeral.SchemaRequest, resp *ep
 			"The ticket is valid for two hours, and is not stored in the state or the plan. Ephemeral resources need Terraform 1.10 or OpenTofu 1.11.",
 		Attributes: map[string]schema.Attribute{
 			"username": schema.StringAttribute{
-				Optional: true, Computed: true, Validators: append(both("password"), framework.UserID()),
+				Optional: true, Computed: true, Validators: append(both("password"), validators.UserID()),
 				MarkdownDescription: "The user to log in as, such as `ann@pve`. Defaults to the provider's user, if it logs in with a password.",
 			},
 			"password": schema.StringAttribute{
@@ -58,7 +60,7 @@ func (r *resource) Schema(_ context.Context, _ ephemeral.SchemaRequest, resp *ep
 
 // Open signs in.
 func (r *resource) Open(ctx context.Context, req ephemeral.OpenRequest, resp *ephemeral.OpenResponse) {
-	m, client := framework.Begin[model](ctx, r.Data, req.Config, &resp.Diagnostics)
+	m, client := tfbase.Begin[model](ctx, r.Data, req.Config, &resp.Diagnostics)
 	if client == nil {
 		return
 	}
@@ -75,7 +77,7 @@ func (r *resource) Open(ctx context.Context, req ephemeral.OpenRequest, resp *ep
 
 	ticket, err := client.Access.SignIn(ctx, m.Username.ValueString(), m.Password.ValueString())
 	if err != nil {
-		framework.AddError(&resp.Diagnostics, "log in as "+m.Username.ValueString(), err)
+		explain.AddError(&resp.Diagnostics, "log in as "+m.Username.ValueString(), err)
 		return
 	}
 	m.Ticket, m.CSRF = types.StringValue(ticket.Value), types.StringValue(ticket.CSRF)

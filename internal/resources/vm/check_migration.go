@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/seeds"
+	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/seedconfig"
 )
 
 // checkMove refuses a move to another node that cannot be, and says in the plan what
@@ -40,7 +40,7 @@ func (d *vmDraft) askMove(ctx context.Context, c *guests.Checker) (how, refusal 
 	}
 	images := migration.Images()
 	foreign := slices.DeleteFunc(slices.Clone(images), func(volid string) bool {
-		name, ok := seeds.ParseName(volid)
+		name, ok := seedconfig.ParseName(volid)
 		return ok && name.UID == d.State.Text("uid")
 	})
 	if d.leavesSeed = len(foreign) < len(images); d.leavesSeed {

@@ -9,12 +9,12 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // checkNode refuses what is changed to something that the node does not have. PVE
@@ -74,12 +74,12 @@ func (d *vmDraft) checkModel(ctx context.Context, c *guests.Checker, at path.Pat
 func (d *vmDraft) checkSnippet(ctx context.Context, c *guests.Checker, at path.Path, volid string) {
 	storage, _, err := codec.SplitVolID(volid)
 	if err != nil {
-		framework.AddAttributeError(d.Diags, at, "use the snippet "+volid, err)
+		explain.AddAttributeError(d.Diags, at, "use the snippet "+volid, err)
 		return
 	}
 	snippets, err := c.Client.View.Snippets(ctx, c.Node, storage)
 	if err != nil && !apierrors.IsPermission(err) {
-		framework.AddAttributeError(d.Diags, at, fmt.Sprintf("list the snippets of storage %q on node %s", storage, c.Node), err)
+		explain.AddAttributeError(d.Diags, at, fmt.Sprintf("list the snippets of storage %q on node %s", storage, c.Node), err)
 	}
 	if err != nil || slices.ContainsFunc(snippets, func(v proxmox.Volume) bool { return v.VolID == volid }) {
 		return

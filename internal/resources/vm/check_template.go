@@ -10,10 +10,11 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // checkTemplate checks the template and what is cloned from it.
@@ -34,7 +35,7 @@ func (d *vmDraft) checkTemplate(ctx context.Context, c *guests.Checker) {
 	d.checkPassthrough(c, template)
 	switch {
 	case c.Node == "" || c.Node == template.Node:
-	case framework.CheckNode(ctx, c.Client, c.Node, settings.At("node"), d.Diags):
+	case tfbase.CheckNode(ctx, c.Client, c.Node, settings.At("node"), d.Diags):
 		d.checkElsewhere(ctx, c, template)
 	default:
 		c.Node = "" // Nothing else can be asked of it.
@@ -116,7 +117,7 @@ func (d *vmDraft) findTemplate(ctx context.Context, c *guests.Checker, vmid int)
 		return nil, false // The apply finds it, or says that it is not there.
 	}
 	if err != nil {
-		framework.AddAttributeError(d.Diags, here, fmt.Sprintf("use VM %d as a template", vmid), err)
+		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("use VM %d as a template", vmid), err)
 		return nil, false
 	}
 	return config, true
@@ -202,7 +203,7 @@ func (d *vmDraft) checkDiskRemovals(ctx context.Context, c *guests.Checker) {
 	}
 	config, err := c.Client.View.VMConfig(ctx, d.State.Text("node"), d.State.Integer("vmid"))
 	if err != nil {
-		framework.AddError(d.Diags, "read the VM's boot order", err)
+		explain.AddError(d.Diags, "read the VM's boot order", err)
 		return
 	}
 	if boot, ok := config.BootDisk(); ok && slices.Contains(removed, boot) {

@@ -6,11 +6,11 @@ import (
 	"maps"
 	"slices"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // planStorage plans the storage of the VM's disks. What was cloned beside its template and
@@ -73,7 +73,7 @@ func (d *vmDraft) checkElsewhere(ctx context.Context, c *guests.Checker, templat
 	way, err := findWay(ctx, c.Client, template, c.Node, d.storage())
 	switch {
 	case err != nil:
-		framework.AddAttributeError(d.Diags, here, fmt.Sprintf("clone template %d to %s", template.VMID, c.Node), err)
+		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("clone template %d to %s", template.VMID, c.Node), err)
 	case way.local == "":
 	case isLinked(d.Plan):
 		d.Diags.AddAttributeError(here, fmt.Sprintf("Linked clones of template %d can only be created on %s", template.VMID, template.Node),

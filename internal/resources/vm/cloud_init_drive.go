@@ -11,13 +11,13 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // The attributes of cloud_init that say where its drive is.
@@ -176,7 +176,7 @@ func (a *vmApply) regenerateImage(ctx context.Context) error {
 	}
 	err := lifecycle.RegenerateCloudInit(ctx, a.Client, a.Guest, nil)
 	if apierrors.IsPermission(err) {
-		framework.AddWarning(a.Diags, "regenerate the cloud-init drive, which keeps its old content until the VM's next start", err)
+		explain.AddWarning(a.Diags, "regenerate the cloud-init drive, which keeps its old content until the VM's next start", err)
 		return nil
 	}
 	return err

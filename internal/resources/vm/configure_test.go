@@ -9,11 +9,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 const uid = "0b9a9d5c-5f0e-4c0f-8f55-2f1d6b1c7a10"
@@ -143,7 +143,7 @@ func TestUpdateSendsChangedKeysOnly(t *testing.T) {
 			t.Parallel()
 			a := &vmApply{Apply: &guests.Apply{
 				Kind: kind, Config: documentOf(t, test.config), Plan: documentOf(t, test.config), State: documentOf(t, test.state), Applied: test.applied,
-				Defaults: framework.Defaults{Bridge: "vmbr9"}, Guest: proxmox.Guest{VMID: 110, UID: uid}, First: test.first,
+				Defaults: tfbase.Defaults{Bridge: "vmbr9"}, Guest: proxmox.Guest{VMID: 110, UID: uid}, First: test.first,
 			}}
 			update, err := a.compare(configured110(guest))
 			must(t, err)

@@ -5,7 +5,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
-	"terraform-provider-proxmox/internal/framework/guests"
+	"terraform-provider-proxmox/internal/engine/guests"
 )
 
 // vmApply is the apply of a VM.

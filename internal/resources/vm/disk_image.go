@@ -11,13 +11,14 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // planImports plans the images that disks were made from as the template is planned:
@@ -60,17 +61,17 @@ func (d *vmDraft) freshImages() map[string]string {
 
 // usesOfNew are what new disks take that are made from an image, and the controller that a
 // VM without a template is given.
-func (d *vmDraft) usesOfNew() []framework.Use {
-	var uses []framework.Use
+func (d *vmDraft) usesOfNew() []tfbase.Use {
+	var uses []tfbase.Use
 	if d.Creates() && !inherits(d.Plan) {
-		uses = append(uses, framework.Use{Capability: "vm.hardware", Action: "set the new VM's SCSI controller"})
+		uses = append(uses, tfbase.Use{Capability: "vm.hardware", Action: "set the new VM's SCSI controller"})
 	}
 	for _, image := range slices.Concat(slices.Collect(maps.Values(d.freshImages())), slices.Collect(maps.Values(d.sources))) {
 		if image == "" {
 			continue
 		}
 		storage, _, _ := codec.SplitVolID(image)
-		use := framework.Use{Capability: "vm.import", Action: "create a disk from " + image, Scope: privileges.Scope{"import": {storage}}}
+		use := tfbase.Use{Capability: "vm.import", Action: "create a disk from " + image, Scope: privileges.Scope{"import": {storage}}}
 		if owner := codec.VolumeOwner(image); owner != 0 {
 			use.Capability, use.Scope = "vm.copy-disk", privileges.Scope{"source": {strconv.Itoa(owner)}}
 		}
@@ -94,7 +95,7 @@ func (d *vmDraft) checkImport(ctx context.Context, c *guests.Checker, at path.Pa
 	here := at.AtName("import_from")
 	storage, _, err := codec.SplitVolID(image)
 	if err != nil {
-		framework.AddAttributeError(d.Diags, here, "use the image "+image, err)
+		explain.AddAttributeError(d.Diags, here, "use the image "+image, err)
 		return
 	}
 	var found proxmox.NodeStorage
@@ -116,7 +117,7 @@ func (d *vmDraft) checkImport(ctx context.Context, c *guests.Checker, at path.Pa
 	switch {
 	case copies && (err != nil || !exists): // It takes no right to see another VM's disk to copy it.
 	case err != nil:
-		framework.AddAttributeError(d.Diags, here, fmt.Sprintf("look for %s on node %s", image, c.Node), err)
+		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("look for %s on node %s", image, c.Node), err)
 	case !exists:
 		d.refuseAbsent(here, image, c.Node, bool(found.Shared))
 	case volume.Size > 0:
@@ -127,7 +128,7 @@ func (d *vmDraft) checkImport(ctx context.Context, c *guests.Checker, at path.Pa
 // checkOwnerOfSource checks the VM whose disk is copied, and reports whether it may be.
 func (d *vmDraft) checkOwnerOfSource(ctx context.Context, c *guests.Checker, at path.Path, volid string) bool {
 	interrupts, err := lifecycle.CheckImportSource(ctx, c.Client, c.Node, volid)
-	framework.AddAttributeError(d.Diags, at, "import a disk", err)
+	explain.AddAttributeError(d.Diags, at, "import a disk", err)
 	if interrupts {
 		d.Diags.AddAttributeWarning(at, "Copying a disk interrupts the running VM that owns it",
 			fmt.Sprintf("VM %d cannot be stopped, changed or backed up while %s is copied. At the end Proxmox VE freezes its file systems, "+
@@ -142,7 +143,7 @@ func (d *vmDraft) checkOVA(ctx context.Context, c *guests.Checker, at path.Path,
 	_, planned := c.Client.View.PlannedFile(c.Node, archive)
 	switch {
 	case err != nil:
-		framework.AddAttributeError(d.Diags, at, fmt.Sprintf("look for %s on node %s", archive, c.Node), err)
+		explain.AddAttributeError(d.Diags, at, fmt.Sprintf("look for %s on node %s", archive, c.Node), err)
 	case !exists && !planned:
 		d.refuseAbsent(at, archive, c.Node, bool(storage.Shared))
 	case storage.Type != "" && !storage.Allows(kind.Content):
@@ -158,7 +159,7 @@ func (d *vmDraft) findStorage(ctx context.Context, c *guests.Checker, name, cont
 		c.ExplainNode(ctx, err)
 		return proxmox.NodeStorage{}, false
 	}
-	return framework.FindStorage(ctx, c.Client, storages, c.Node, name, content, at, d.Diags)
+	return tfbase.FindStorage(ctx, c.Client, storages, c.Node, name, content, at, d.Diags)
 }
 
 // refuseAbsent refuses an image that the VM's node does not have.

@@ -17,12 +17,13 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // heldName is the attribute of a disk that names a proxmox_volume.
@@ -92,7 +93,7 @@ func (r *Resource) planRelease(ctx context.Context, req resource.ModifyPlanReque
 
 // planHeld compares the VM's volumes with what the other plans of the run say of them. It runs
 // for a plan without changes too, and makes no call.
-func (d *vmDraft) planHeld(data *framework.ProviderData) {
+func (d *vmDraft) planHeld(data *tfbase.ProviderData) {
 	name := d.Plan.Values["name"]
 	if d.Client == nil || len(d.Replaces) > 0 || !settings.IsKnown(name) {
 		return
@@ -104,7 +105,7 @@ func (d *vmDraft) planHeld(data *framework.ProviderData) {
 		}
 	}
 	for slot, volid := range heldVolumes(d.Config) {
-		claim := framework.VolumeClaim{By: d.diskName(slot), Held: volid == codec.VolumeIn(d.Device(slot))}
+		claim := tfbase.VolumeClaim{By: d.diskName(slot), Held: volid == codec.VolumeIn(d.Device(slot))}
 		if other := data.Volumes.Claim(volid, claim); volid != "" && other != "" {
 			d.Diags.AddAttributeError(heldAt(slot), "Cannot attach a volume twice", fmt.Sprintf("%s is configured for %s and for %s. Two users destroy its data: give each its own.", volid, other, claim.By))
 		}
@@ -117,7 +118,7 @@ func (d *vmDraft) diskName(slot string) string {
 }
 
 // checkHeld checks the disks that are configured with a proxmox_volume.
-func (d *vmDraft) checkHeld(ctx context.Context, c *guests.Checker, data *framework.ProviderData) {
+func (d *vmDraft) checkHeld(ctx context.Context, c *guests.Checker, data *tfbase.ProviderData) {
 	for slot, disk := range d.Elements(disksGroup.Name) {
 		if !isHeld(disk) || !d.checkHeldSlot(slot, disk) {
 			continue
@@ -161,21 +162,21 @@ func (d *vmDraft) checkHeldSlot(slot string, disk map[string]attr.Value) bool {
 }
 
 // checkNewHeld checks a volume that the VM does not have yet.
-func (d *vmDraft) checkNewHeld(ctx context.Context, c *guests.Checker, data *framework.ProviderData, slot, volid string) {
+func (d *vmDraft) checkNewHeld(ctx context.Context, c *guests.Checker, data *tfbase.ProviderData, slot, volid string) {
 	v, err := lifecycle.LookUpVolume(ctx, c.Client, volid)
 	if err != nil {
 		if !data.IsHeld(volid) { // Otherwise this run adopts it first.
-			framework.AddAttributeError(d.Diags, heldAt(slot), "attach "+volid, err)
+			explain.AddAttributeError(d.Diags, heldAt(slot), "attach "+volid, err)
 		}
 		return
 	}
-	if !framework.UseOfVolume(ctx, c.Client, volid).Check(ctx, c.Client, d.Diags) {
+	if !tfbase.UseOfVolume(ctx, c.Client, volid).Check(ctx, c.Client, d.Diags) {
 		return
 	}
 	d.checkReach(ctx, c, slot, volid, v.Holder.Node)
 	var inUse *lifecycle.VolumeInUseError
 	if err := lifecycle.CheckVolumeFree(ctx, c.Client, v, d.State.Integer("vmid")); !errors.As(err, &inUse) {
-		framework.AddAttributeError(d.Diags, heldAt(slot), "find out whether "+volid+" is in use", err)
+		explain.AddAttributeError(d.Diags, heldAt(slot), "find out whether "+volid+" is in use", err)
 		return
 	}
 	// A managed VM may be destroyed, or give the volume up, before this one attaches it.
@@ -219,9 +220,9 @@ func (d *vmDraft) localConflict(c *guests.Checker, node string) string {
 
 // checkFutureVolume checks a volume that this run creates, as far as it holds for all that it may
 // be. The check is repeated with its id before the VM is changed.
-func (d *vmDraft) checkFutureVolume(c *guests.Checker, data *framework.ProviderData, slot string) {
+func (d *vmDraft) checkFutureVolume(c *guests.Checker, data *tfbase.ProviderData, slot string) {
 	volumes, disks := data.Volumes.Await(d.diskName(slot))
-	fits := func(v framework.NewVolume) bool { return v.Node == "" || d.localConflict(c, v.Node) == "" }
+	fits := func(v tfbase.NewVolume) bool { return v.Node == "" || d.localConflict(c, v.Node) == "" }
 	switch {
 	case len(volumes) == 0:
 	case len(disks) > len(volumes):
@@ -287,5 +288,5 @@ func deleteHeldSnapshots(ctx context.Context, d *guests.Deletion) {
 			err = errors.Join(err, failed)
 		}
 	}
-	framework.AddWarning(d.Diags, "delete the snapshots of "+kind.Describe(d.State)+", which stay inside its proxmox_volume", err)
+	explain.AddWarning(d.Diags, "delete the snapshots of "+kind.Describe(d.State)+", which stay inside its proxmox_volume", err)
 }

@@ -7,10 +7,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // ImportState finds the VM that is to be imported. The read that follows fills its state.
@@ -36,25 +36,25 @@ const privateImportedPassword = "imported_password"
 func noteImportedPassword(ctx context.Context, f *guests.Refresh) {
 	switch {
 	case f.Look.Config.Get("cipassword") == "":
-		framework.DropPrivate(ctx, f.Private, privateImportedPassword, f.Diags)
+		tfbase.DropPrivate(ctx, f.Private, privateImportedPassword, f.Diags)
 	case f.Importing || settings.IsNull(f.State.Values["uid"]):
-		framework.SetPrivate(ctx, f.Private, privateImportedPassword, true, f.Diags)
+		tfbase.SetPrivate(ctx, f.Private, privateImportedPassword, true, f.Diags)
 	}
 }
 
 // keepsImportedPassword reports whether the configured password is the first since the import, and
 // so is taken for the one that the VM has. Proxmox VE would hash it with a new salt, which changes
 // cloud-init's instance id: the guest would make new SSH host keys at its next boot.
-func keepsImportedPassword(ctx context.Context, config settings.Document, applied settings.Applied, private framework.PrivateReader, diags *diag.Diagnostics) bool {
+func keepsImportedPassword(ctx context.Context, config settings.Document, applied settings.Applied, private tfbase.PrivateReader, diags *diag.Diagnostics) bool {
 	if settings.IsNull(settings.Fields(config.Values[cloudInitGroup.Name])["password_wo"]) || applied.Has(settings.At(cloudInitGroup.Name).AtName("password_wo")) {
 		return false
 	}
-	imported, _ := framework.GetPrivate[bool](ctx, private, privateImportedPassword, diags)
+	imported, _ := tfbase.GetPrivate[bool](ctx, private, privateImportedPassword, diags)
 	return imported
 }
 
 // warnOfImportedPassword says that an update does not write the configured password.
-func (d *vmDraft) warnOfImportedPassword(ctx context.Context, private framework.PrivateReader) {
+func (d *vmDraft) warnOfImportedPassword(ctx context.Context, private tfbase.PrivateReader) {
 	if !d.Creates() && len(d.Replaces) == 0 && keepsImportedPassword(ctx, d.Config, d.Applied, private, d.Diags) {
 		d.Diags.AddAttributeWarning(settings.At(cloudInitGroup.Name).AtName("password_wo"), "The cloud-init password of an imported VM is not written",
 			"The VM has a password, and the configured one is treated as the same: writing it would change cloud-init's instance id. "+

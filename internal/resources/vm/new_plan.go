@@ -8,10 +8,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // planNew plans a VM that is no clone: it is on a node that is named, and without a backup
@@ -57,9 +57,9 @@ const privateHasSystem = "has_system"
 // trackSystem finds out whether a new VM replaces one that has its system from a template or a backup.
 func (d *vmDraft) trackSystem(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if d.Creates() {
-		d.replacesSystem, _ = framework.GetPrivate[bool](ctx, req.Private, privateHasSystem, d.Diags)
+		d.replacesSystem, _ = tfbase.GetPrivate[bool](ctx, req.Private, privateHasSystem, d.Diags)
 	} else if inherits(d.State) && !inherits(d.Config) {
-		framework.SetPrivate(ctx, resp.Private, privateHasSystem, true, d.Diags)
+		tfbase.SetPrivate(ctx, resp.Private, privateHasSystem, true, d.Diags)
 	}
 }
 

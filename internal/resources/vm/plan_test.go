@@ -10,9 +10,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // has is what the guest has in PVE's configuration.
@@ -208,7 +208,7 @@ func TestDraftChanges(t *testing.T) {
 func TestDraftCreates(t *testing.T) {
 	t.Parallel()
 	d, diags := drafted(t, o{"name": "web", "template": 9000, "pool": "mine"}, nil, func(d *vmDraft) {
-		d.Defaults = framework.Defaults{Node: "pve2", Storage: "nfs", Pool: "theirs"}
+		d.Defaults = tfbase.Defaults{Node: "pve2", Storage: "nfs", Pool: "theirs"}
 	})
 	if diags.HasError() {
 		t.Fatal(diags)

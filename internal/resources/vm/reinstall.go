@@ -10,12 +10,12 @@ import (
 	"slices"
 	"strconv"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // reinstall gives the VM new disks in place, or finishes what an earlier run began. The VM is down
@@ -50,7 +50,7 @@ func (a *vmApply) reinstall(ctx context.Context) error {
 	if err := a.FinishSwap(ctx); err != nil {
 		return err
 	}
-	framework.DropPrivate(ctx, a.Private, privateReinstall, a.Diags)
+	tfbase.DropPrivate(ctx, a.Private, privateReinstall, a.Diags)
 	return nil
 }
 

@@ -14,12 +14,14 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 var reinstallGroup = &settings.Group{
@@ -30,7 +32,7 @@ var reinstallGroup = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "keep", Source: settings.Local, Absent: types.SetNull(types.StringType),
-			Form: settings.TextSet{Spelling: settings.BlankList, Validators: []validator.Set{setvalidator.ValueStringsAre(framework.Slot(proxmox.DiskSlots))}},
+			Form: settings.TextSet{Spelling: settings.BlankList, Validators: []validator.Set{setvalidator.ValueStringsAre(validators.Slot(proxmox.DiskSlots))}},
 			Doc:  "The disks that keep their data, such as `[\"scsi1\"]`.",
 		},
 		{
@@ -73,9 +75,9 @@ type reinstallNote struct {
 func noteReinstall(ctx context.Context, f *guests.Refresh) {
 	swap, inProgress := lifecycle.SwapOf(f.Look.Config)
 	if inProgress || lifecycle.HasStaged(f.Look.Config) {
-		framework.SetPrivate(ctx, f.Private, privateReinstall, reinstallNote{swap.Source, swap.Swapped(f.Look.Config), swap.Again}, f.Diags)
+		tfbase.SetPrivate(ctx, f.Private, privateReinstall, reinstallNote{swap.Source, swap.Swapped(f.Look.Config), swap.Again}, f.Diags)
 	} else {
-		framework.DropPrivate(ctx, f.Private, privateReinstall, f.Diags)
+		tfbase.DropPrivate(ctx, f.Private, privateReinstall, f.Diags)
 	}
 }
 
@@ -88,8 +90,8 @@ type reinstalls struct {
 	note       reinstallNote
 }
 
-func loadReinstalls(ctx context.Context, private framework.PrivateReader, diags *diag.Diagnostics) reinstalls {
-	note, unfinished := framework.GetPrivate[reinstallNote](ctx, private, privateReinstall, diags)
+func loadReinstalls(ctx context.Context, private tfbase.PrivateReader, diags *diag.Diagnostics) reinstalls {
+	note, unfinished := tfbase.GetPrivate[reinstallNote](ctx, private, privateReinstall, diags)
 	return reinstalls{note: note, unfinished: unfinished}
 }
 
@@ -203,7 +205,7 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 	var err error
 	if d.vm, seen = d.Client.View.Seen(proxmox.KindVM, d.State.Text("node"), vmid); !seen {
 		if d.vm, err = d.Client.VMs.Pending(ctx, d.State.Text("node"), vmid); err != nil {
-			framework.AddError(d.Diags, fmt.Sprintf("read VM %d for its reinstall", vmid), err)
+			explain.AddError(d.Diags, fmt.Sprintf("read VM %d for its reinstall", vmid), err)
 			return false
 		}
 	}
@@ -214,7 +216,7 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 	if errors.Is(err, errNoGuest) && d.Client.Templates().VMIDRange().Contains(d.Plan.Integer("template")) {
 		d.sourcesKnown, err = false, nil // This run may create it.
 	}
-	framework.AddAttributeError(d.Diags, settings.At("template"), fmt.Sprintf("use VM %d as a template", d.Plan.Integer("template")), err)
+	explain.AddAttributeError(d.Diags, settings.At("template"), fmt.Sprintf("use VM %d as a template", d.Plan.Integer("template")), err)
 	d.sources = diskSources(d.Config, d.Plan, d.Known, d.vm, d.reinstallFrom)
 	return err == nil
 }
@@ -262,7 +264,7 @@ func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
 		return
 	}
 	snapshots, err := c.Client.VMs.Snapshots(ctx, d.vm.Node, d.vm.VMID)
-	framework.AddError(d.Diags, fmt.Sprintf("list the snapshots of VM %d", d.vm.VMID), err)
+	explain.AddError(d.Diags, fmt.Sprintf("list the snapshots of VM %d", d.vm.VMID), err)
 	if len(snapshots) > 0 {
 		reject("it has snapshots", "They refer to the old disks, which could not be deleted. Delete these first, in an apply of their own: "+
 			strings.Join(proxmox.SnapshotNames(snapshots), ", ")+".")

@@ -6,14 +6,14 @@ import (
 	tflist "github.com/hashicorp/terraform-plugin-framework/list"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 var (
-	_ framework.Importable              = (*Resource)(nil)
+	_ tfbase.Importable                 = (*Resource)(nil)
 	_ resource.ResourceWithUpgradeState = (*Resource)(nil)
 )
 

@@ -11,9 +11,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/computed"
-	"terraform-provider-proxmox/internal/framework/guests"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/tfbase/computed"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // Schema describes the resource: the settings of the table, and what is no
@@ -60,7 +60,7 @@ func placeAttributes() map[string]schema.Attribute {
 				"A disk that moves to another storage or format becomes a full copy. Defaults to `false`. " + guests.Recreates("VM"),
 		},
 		"storage": schema.StringAttribute{
-			Optional: true, Computed: true, Validators: []validator.String{framework.StorageName()},
+			Optional: true, Computed: true, Validators: []validator.String{validators.StorageName()},
 			MarkdownDescription: "The storage for the clone and for new disks. " +
 				"Defaults to the provider's `defaults.storage`, else the template's storage or, without a template, that of the first disk that sets one. " +
 				"Changing this does not move existing disks: set a disk's own `storage` for that.",

@@ -12,10 +12,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 	"github.com/hashicorp/terraform-plugin-framework/types/basetypes"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/seeds"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/seedconfig"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // privateSeed holds what the state does not say of the guest's seed.
@@ -39,23 +40,23 @@ type seedImage struct {
 	VolID string `json:"volid"`
 }
 
-func loadSeedNote(ctx context.Context, from framework.PrivateReader, diags *diag.Diagnostics) seedNote {
-	note, _ := framework.GetPrivate[seedNote](ctx, from, privateSeed, diags)
+func loadSeedNote(ctx context.Context, from tfbase.PrivateReader, diags *diag.Diagnostics) seedNote {
+	note, _ := tfbase.GetPrivate[seedNote](ctx, from, privateSeed, diags)
 	return note
 }
 
 // seedModel is the value of the attribute seed.
 type seedModel struct {
-	seeds.Model
+	seedconfig.Model
 	Slot types.String `tfsdk:"slot"`
 }
 
 // seedAttribute is a seed that lives and dies with the guest. It is not in the
 // table: PVE's configuration holds no more of it than the drive.
 func seedAttribute() schema.Attribute {
-	attributes := seeds.Form{OfGuest: true, HostName: "Defaults to the VM's name."}.Attributes()
+	attributes := seedconfig.Form{OfGuest: true, HostName: "Defaults to the VM's name."}.Attributes()
 	attributes["slot"] = schema.StringAttribute{
-		Optional: true, Computed: true, Validators: []validator.String{framework.Slot(proxmox.DiskSlots)},
+		Optional: true, Computed: true, Validators: []validator.String{validators.Slot(proxmox.DiskSlots)},
 		MarkdownDescription: "The CD-ROM slot for the seed image. Defaults to the slot of the template's cloud-init drive, which it replaces, " +
 			"else the first free one of `ide2`, `ide0`, `ide1` and `ide3`.",
 	}

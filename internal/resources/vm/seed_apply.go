@@ -9,10 +9,11 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/seeds"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/seedconfig"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // seedWork is what an apply does about the VM's seed.
@@ -51,15 +52,15 @@ func (a *vmApply) placeSeed(ctx context.Context, config *proxmox.GuestConfig) er
 	if !wanted.VolumeID.IsUnknown() {
 		return nil
 	}
-	made, err := given.Image(seeds.Context{Owner: a.Guest.UID, Scope: a.Guest.UID, HostName: a.Plan.Text("name"), MACs: a.seedMACs(config, given)})
+	made, err := given.Image(seedconfig.Context{Owner: a.Guest.UID, Scope: a.Guest.UID, HostName: a.Plan.Text("name"), MACs: a.seedMACs(config, given)})
 	if err != nil {
 		return fmt.Errorf("build the seed: %w", err)
 	}
-	name := seeds.Name{Storage: wanted.Storage.ValueString(), UID: a.Guest.UID, Digest: made.Digest}
+	name := seedconfig.Name{Storage: wanted.Storage.ValueString(), UID: a.Guest.UID, Digest: made.Digest}
 	wanted.Settle(name, made.InstanceID, made.Size())
 	a.retireSeed(ctx, seedImage{a.Guest.Node, name.String()})
 	a.seed.note.CTime = 0
-	stored, err := seeds.Put(ctx, a.Client, a.Guest.Node, name, made)
+	stored, err := seedconfig.Put(ctx, a.Client, a.Guest.Node, name, made)
 	if err != nil {
 		return fmt.Errorf("upload the seed: %w", err)
 	}
@@ -153,7 +154,7 @@ func mediumIn(drive string) string {
 
 // isOwnSeed reports whether a volume is a seed of this very guest.
 func (a *vmApply) isOwnSeed(volid string) bool {
-	name, ok := seeds.ParseName(volid)
+	name, ok := seedconfig.ParseName(volid)
 	return ok && name.UID == a.Guest.UID
 }
 
@@ -167,7 +168,7 @@ func (a *vmApply) dropSeeds(ctx context.Context) {
 	}
 	snapshots, err := a.Client.VMs.SnapshotsByVolume(ctx, a.Latest.Node, a.Latest.VMID)
 	if err != nil {
-		framework.AddWarning(a.Diags, "read the VM's snapshots, so its outdated seeds stay until its next update", err)
+		explain.AddWarning(a.Diags, "read the VM's snapshots, so its outdated seeds stay until its next update", err)
 		return
 	}
 	a.seed.note.Outdated = slices.DeleteFunc(a.seed.note.Outdated, func(each seedImage) bool {
@@ -178,7 +179,7 @@ func (a *vmApply) dropSeeds(ctx context.Context) {
 		if err == nil && len(users) == 0 {
 			err = a.Client.Storage.Delete(ctx, each.Node, each.VolID)
 		}
-		framework.AddWarning(a.Diags, "delete the outdated seed "+each.VolID, err)
+		explain.AddWarning(a.Diags, "delete the outdated seed "+each.VolID, err)
 		return err == nil && len(users) == 0
 	})
 }
@@ -189,7 +190,7 @@ func (a *vmApply) sees(ctx context.Context, held seedImage) bool {
 	if held.Node == a.Latest.Node {
 		return true
 	}
-	name, _ := seeds.ParseName(held.VolID)
+	name, _ := seedconfig.ParseName(held.VolID)
 	shared, err := a.Client.View.IsShared(ctx, held.Node, name.Storage)
 	return shared || err != nil
 }
@@ -205,7 +206,7 @@ func (a *vmApply) keepSeed() {
 
 // saveSeedNote writes what the state does not say of the seed.
 func (a *vmApply) saveSeedNote(ctx context.Context) {
-	framework.SetPrivate(ctx, a.Private, privateSeed, a.seed.note, a.Diags)
+	tfbase.SetPrivate(ctx, a.Private, privateSeed, a.seed.note, a.Diags)
 }
 
 // saveSeed writes the seed into a state. Without an image nothing is known of

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // restoreTimeout bounds putting a seed back, which also happens after the update timed out.
@@ -72,5 +72,5 @@ func (a *vmApply) restoreSeed(ctx context.Context, source string, ejected map[st
 		}
 		return update, nil
 	})
-	framework.AddWarning(a.Diags, "reinsert the seed after the failed migration; the next apply does that", err)
+	explain.AddWarning(a.Diags, "reinsert the seed after the failed migration; the next apply does that", err)
 }

@@ -6,9 +6,9 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/seeds"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/seedconfig"
 )
 
 // planSeed plans the guest's seed.
@@ -29,7 +29,7 @@ func (d *vmDraft) planGivenSeed(ctx context.Context) {
 	given, _ := seedOf(ctx, d.Config.Values["seed"], d.Diags)
 	held, _ := seedOf(ctx, d.State.Values["seed"], d.Diags)
 	c := d.seedContext(given)
-	planned, err := seeds.Draft{
+	planned, err := seedconfig.Draft{
 		Config: given.Model, State: held.Model, There: held.VolumeID.ValueString() != "", Moved: d.leavesSeed || !given.Storage.Equal(held.Storage),
 		WasGiven: d.seed.Given, Context: c, SameContext: c != nil && given.UsesSecrets() && !d.Differs("name") && !d.MACsChange(),
 	}.Plan(ctx)
@@ -51,13 +51,13 @@ func (d *vmDraft) planGivenSeed(ctx context.Context) {
 
 // seedContext is what the seed depends on beside its own attributes; nil while
 // it is not known.
-func (d *vmDraft) seedContext(given seedModel) *seeds.Context {
+func (d *vmDraft) seedContext(given seedModel) *seedconfig.Context {
 	name := d.Plan.Values["name"]
 	if d.Creates() || !settings.IsKnown(name) || !given.Interfaces.IsNull() && (d.MACsChange() || settings.IsNull(d.State.Values["addresses"])) {
 		return nil
 	}
 	uid := d.State.Text("uid")
-	return &seeds.Context{Owner: uid, Scope: uid, HostName: settings.TextOf(name), MACs: guests.MACs(d.State)}
+	return &seedconfig.Context{Owner: uid, Scope: uid, HostName: settings.TextOf(name), MACs: guests.MACs(d.State)}
 }
 
 // checkSeed checks where the seed's image is to go, and which interfaces it
@@ -69,7 +69,7 @@ func (d *vmDraft) checkSeed(ctx context.Context, c *guests.Checker) {
 		return
 	}
 	if storage := given.Storage; !storage.IsUnknown() {
-		seeds.CheckStorage(ctx, c.Client, c.Node, storage.ValueString(), settings.At("seed").AtName("storage"), d.Diags)
+		seedconfig.CheckStorage(ctx, c.Client, c.Node, storage.ValueString(), settings.At("seed").AtName("storage"), d.Diags)
 	}
 	if d.Creates() || !settings.IsKnown(d.Plan.Values["network"]) {
 		return

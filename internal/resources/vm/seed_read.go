@@ -11,12 +11,13 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/seeds"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/seedconfig"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // readSeed looks whether the seed is in its drive and on the guest's node. One
@@ -32,13 +33,13 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 	if !ok || volid == "" {
 		return
 	}
-	image, err := seeds.Look(ctx, f.Client, f.Look.Node, volid)
+	image, err := seedconfig.Look(ctx, f.Client, f.Look.Node, volid)
 	size, ctime := int64(image.Size), int64(image.CTime)
 	note, problem := loadSeedNote(ctx, f.Private, f.Diags), ""
 	unmoved := note.Node == f.Look.Node && note.CTime != 0
 	switch {
 	case err != nil:
-		framework.AddWarning(f.Diags, "read the seed "+volid+"; its last known state is kept", err)
+		explain.AddWarning(f.Diags, "read the seed "+volid+"; its last known state is kept", err)
 	case size == 0 && note.Node != "" && note.Node != f.Look.Node:
 		problem = fmt.Sprintf("The VM moved from %s to %s, away from its seed", note.Node, f.Look.Node)
 	case size == 0:
@@ -53,7 +54,7 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 			// On a shared storage it is wherever the guest is; the node that it was
 			// uploaded to may be down when it is to be deleted.
 			note.Node, note.CTime = f.Look.Node, ctime
-			framework.SetPrivate(ctx, f.Private, privateSeed, note, f.Diags)
+			tfbase.SetPrivate(ctx, f.Private, privateSeed, note, f.Diags)
 		}
 		return
 	}
@@ -63,7 +64,7 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 	lost := seedImage{cmp.Or(note.Node, f.Look.Node), volid}
 	if !slices.Contains(note.Outdated, lost) {
 		note.Outdated = append(note.Outdated, lost)
-		framework.SetPrivate(ctx, f.Private, privateSeed, note, f.Diags)
+		tfbase.SetPrivate(ctx, f.Private, privateSeed, note, f.Diags)
 	}
 	held.Lose()
 	state.Values["seed"] = seedValue(ctx, state, held, f.Diags)
@@ -78,7 +79,7 @@ func checkDrives(ctx context.Context, f *guests.Refresh, state settings.Document
 		if volid == "" || volid == noMedium {
 			continue
 		}
-		size, err := seeds.Size(ctx, f.Client, f.Look.Node, volid)
+		size, err := seedconfig.Size(ctx, f.Client, f.Look.Node, volid)
 		if err != nil || size != 0 {
 			continue // What cannot be told is no reason to warn.
 		}
@@ -92,15 +93,15 @@ func checkDrives(ctx context.Context, f *guests.Refresh, state settings.Document
 // but its name tells: an unchanged configuration uploads nothing.
 func findSeed(ctx context.Context, f *guests.Refresh, state settings.Document, values map[string]string) {
 	for _, slot := range cdromGroup.Slots.Found(values) {
-		name, ok := seeds.ParseName(mediumIn(values[slot]))
+		name, ok := seedconfig.ParseName(mediumIn(values[slot]))
 		if !ok || name.UID != f.Guest.UID {
 			continue
 		}
-		size, err := seeds.Size(ctx, f.Client, f.Look.Node, name.String())
+		size, err := seedconfig.Size(ctx, f.Client, f.Look.Node, name.String())
 		if err != nil || size == 0 {
 			continue
 		}
-		found := seedModel{Model: seeds.NullModel(seedType(state)), Slot: types.StringValue(slot)}
+		found := seedModel{Model: seedconfig.NullModel(seedType(state)), Slot: types.StringValue(slot)}
 		found.Storage = types.StringValue(name.Storage)
 		found.Settle(name, "", size)
 		state.Values["seed"] = seedValue(ctx, state, found, f.Diags)
@@ -137,13 +138,13 @@ func deleteSeeds(ctx context.Context, client *proxmox.Client, state settings.Doc
 	for _, each := range append(known, straysOf(ctx, client, state, known, diags)...) {
 		users, err := otherUsers(ctx, client, each)
 		if err == nil && len(users) > 0 {
-			seeds.AddInUse(diags, each.VolID, users)
+			seedconfig.AddInUse(diags, each.VolID, users)
 			continue
 		}
 		if err == nil {
 			err = client.Storage.Delete(ctx, each.Node, each.VolID)
 		}
-		framework.AddError(diags, "delete the seed "+each.VolID+" of "+kind.Describe(state), err)
+		explain.AddError(diags, "delete the seed "+each.VolID+" of "+kind.Describe(state), err)
 	}
 }
 
@@ -155,10 +156,10 @@ func straysOf(ctx context.Context, client *proxmox.Client, state settings.Docume
 	for _, place := range seedPlaces(ctx, state, known, diags) {
 		images, err := client.Storage.Content(ctx, place.Node, place.Storage, "iso")
 		if err != nil && !apierrors.IsNoStorage(err) {
-			framework.AddWarning(diags, "look for seeds of "+kind.Describe(state)+" that an interrupted run left", err)
+			explain.AddWarning(diags, "look for seeds of "+kind.Describe(state)+" that an interrupted run left", err)
 		}
 		for _, image := range images {
-			found, ok := seeds.ParseName(image.VolID)
+			found, ok := seedconfig.ParseName(image.VolID)
 			stray := seedImage{place.Node, image.VolID}
 			if ok && found.UID == state.Text("uid") && !slices.Contains(known, stray) {
 				strays = append(strays, stray)
@@ -177,7 +178,7 @@ func seedPlaces(ctx context.Context, state settings.Document, known []seedImage,
 		places = append(places, seedPlace{state.Text("node"), held.Storage.ValueString()})
 	}
 	for _, each := range known {
-		name, ok := seeds.ParseName(each.VolID)
+		name, ok := seedconfig.ParseName(each.VolID)
 		if place := (seedPlace{each.Node, name.Storage}); ok && !slices.Contains(places, place) {
 			places = append(places, place)
 		}
@@ -188,7 +189,7 @@ func seedPlaces(ctx context.Context, state settings.Document, known []seedImage,
 // otherUsers are the VMs that hold an image of a guest that does not. The image
 // is meant for nobody else, so that VMs on a node that is away do not keep it.
 func otherUsers(ctx context.Context, client *proxmox.Client, held seedImage) ([]proxmox.VolumeUser, error) {
-	users, err := seeds.Users(ctx, client, held.Node, held.VolID)
+	users, err := seedconfig.Users(ctx, client, held.Node, held.VolID)
 	if proxmox.IsUnasked(err) {
 		err = nil
 	}

@@ -11,10 +11,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // Values of the settings that are this provider's own.
@@ -31,7 +31,7 @@ var table = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "name", Source: settings.Required, Key: "name", Place: settings.Whole{}, Live: settings.AtOnce,
-			Form: settings.Text{Validators: []validator.String{framework.DNSName()}},
+			Form: settings.Text{Validators: []validator.String{validators.DNSName()}},
 			Doc:  "The VM's name, a valid DNS name. It need not be unique, and the provider does not identify the VM by it.",
 		},
 		guests.Description("VM"),
@@ -55,7 +55,7 @@ var table = &settings.Group{
 			Name: "boot_order", Key: "boot", Place: bootOrder{settings.Prop{Name: "order"}},
 			Form: settings.TextList{Spelling: settings.SemicolonList, Validators: []validator.List{
 				listvalidator.UniqueValues(),
-				listvalidator.ValueStringsAre(framework.Slot(append(slices.Clone(proxmox.DiskSlots), "net", "usb", "hostpci"))),
+				listvalidator.ValueStringsAre(validators.Slot(append(slices.Clone(proxmox.DiskSlots), "net", "usb", "hostpci"))),
 			}},
 			Doc: "The slots to boot from, in order, such as `[\"scsi0\", \"net0\"]`.",
 		},
@@ -107,7 +107,7 @@ var table = &settings.Group{
 		},
 		{
 			Name: "vm_state_storage", Key: "vmstatestorage", Place: settings.Whole{}, Live: settings.AtOnce,
-			Form: settings.Text{Validators: []validator.String{framework.StorageName()}},
+			Form: settings.Text{Validators: []validator.String{validators.StorageName()}},
 			Doc:  "The storage for the RAM state of snapshots and hibernation. If omitted, PVE chooses one.",
 		},
 		guests.HookScript("The volume id of a hook script, which the node runs before and after the VM starts and stops, such as `local:snippets/hook.pl`."),

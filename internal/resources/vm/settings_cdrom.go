@@ -12,11 +12,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // emptyDrive is a CD-ROM drive without a medium.
@@ -149,7 +149,7 @@ func (d *vmDraft) checkImages(ctx context.Context, c *guests.Checker) {
 func (d *vmDraft) checkImage(ctx context.Context, c *guests.Checker, here path.Path, volid string) {
 	storage, _, err := codec.SplitVolID(volid)
 	if err != nil {
-		framework.AddAttributeError(d.Diags, here, "use the image "+volid, err)
+		explain.AddAttributeError(d.Diags, here, "use the image "+volid, err)
 		return
 	}
 	found, ok := d.findStorage(ctx, c, storage, "iso", here)
@@ -161,7 +161,7 @@ func (d *vmDraft) checkImage(ctx context.Context, c *guests.Checker, here path.P
 	}
 	images, err := c.Client.View.Images(ctx, c.Node, storage)
 	if err != nil {
-		framework.AddAttributeError(d.Diags, here, fmt.Sprintf("list the images of storage %q on node %s", storage, c.Node), err)
+		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("list the images of storage %q on node %s", storage, c.Node), err)
 		return
 	}
 	if slices.ContainsFunc(images, func(v proxmox.Volume) bool { return v.VolID == volid }) {

@@ -10,10 +10,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // defaultModel is the model of a network device that says none.
@@ -37,7 +37,7 @@ var networkGroup = &settings.Group{
 		},
 		{
 			Name: "mac_address", Place: nicMAC{}, Live: settings.HotplugNetwork, Kept: true, Filled: true,
-			Form: settings.Text{Fold: strings.ToUpper, Validators: []validator.String{framework.MAC()}},
+			Form: settings.Text{Fold: strings.ToUpper, Validators: []validator.String{validators.MAC()}},
 			Doc:  "The MAC address. If omitted, PVE generates one for a new device.",
 		},
 		{
@@ -96,7 +96,7 @@ var cloudInitGroup = &settings.Group{
 		},
 		{
 			Name: "ssh_keys", Live: settings.AtOnce, Key: "sshkeys", Place: settings.Whole{},
-			Form: settings.TextList{Spelling: settings.KeyList, Validators: []validator.List{listvalidator.ValueStringsAre(framework.SSHKeys())}},
+			Form: settings.TextList{Spelling: settings.KeyList, Validators: []validator.List{listvalidator.ValueStringsAre(validators.SSHKeys())}},
 			Doc:  "The user's public SSH keys. An element may contain several, one per line, with blank lines and comments between them.",
 		},
 		{
@@ -108,12 +108,12 @@ var cloudInitGroup = &settings.Group{
 			Doc: "The cloud-init data format. If omitted, PVE decides by `os_type`: `configdrive2` for Windows, else `nocloud`.",
 		},
 		{
-			Name: driveSlotName, Source: settings.Local, Form: settings.Text{Validators: []validator.String{framework.Slot(proxmox.DiskSlots)}},
+			Name: driveSlotName, Source: settings.Local, Form: settings.Text{Validators: []validator.String{validators.Slot(proxmox.DiskSlots)}},
 			Doc: "The slot of the cloud-init drive, such as `scsi1` for images without IDE drivers. Defaults to the template's, or the first free one of " +
 				"`ide2`, `ide0`, `ide1` and `ide3`. A change needs the VM to be stopped.",
 		},
 		{
-			Name: driveStorageName, Source: settings.Local, Form: settings.Text{Validators: []validator.String{framework.StorageName()}},
+			Name: driveStorageName, Source: settings.Local, Form: settings.Text{Validators: []validator.String{validators.StorageName()}},
 			Doc: "The storage of the cloud-init drive. Defaults to the VM's. A change needs the VM to be stopped.",
 		},
 		{
@@ -145,7 +145,7 @@ var cloudInitGroup = &settings.Group{
 			Settings: []settings.Setting{
 				{
 					Name: "servers", Live: settings.AtOnce, Key: "nameserver", Place: settings.Whole{},
-					Form: settings.TextList{Spelling: settings.BlankList, Validators: []validator.List{listvalidator.ValueStringsAre(framework.IP())}},
+					Form: settings.TextList{Spelling: settings.BlankList, Validators: []validator.List{listvalidator.ValueStringsAre(validators.IP())}},
 					Doc:  "The name servers' addresses.",
 				},
 				{

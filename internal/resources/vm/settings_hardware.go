@@ -9,9 +9,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 var agentSwitch = settings.Prop{Name: "enabled", Bare: true, Off: "0"}
@@ -343,7 +343,7 @@ var tpmGroup = &settings.Group{
 
 var volumeStorageSetting = settings.Setting{
 	Name: "storage", Source: settings.Structural, Place: volumeStorage{}, Live: settings.AtOnce, Filled: true,
-	Form: settings.Text{Validators: []validator.String{framework.StorageName()}},
+	Form: settings.Text{Validators: []validator.String{validators.StorageName()}},
 	Doc:  "The volume's storage. For a new volume, defaults to the VM's `storage`. Changing this moves the volume.",
 }
 

@@ -11,12 +11,13 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // Template is proxmox_template: a VM that is made with its disks and all of its configuration
@@ -25,10 +26,10 @@ type Template struct{ guests.Resource }
 
 // NewTemplate returns the resource.
 func NewTemplate() resource.Resource {
-	return &Template{guests.Resource{ResourceBase: framework.ResourceBase{Name: "template"}, Kind: templateKind}}
+	return &Template{guests.Resource{ResourceBase: tfbase.ResourceBase{Name: "template"}, Kind: templateKind}}
 }
 
-var _ framework.Importable = (*Template)(nil)
+var _ tfbase.Importable = (*Template)(nil)
 
 // Configure takes the part of the provider's data that is for templates.
 func (r *Template) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
@@ -72,12 +73,12 @@ func (r *Template) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	if r.Data.KeepsState(ctx, diags) {
 		return
 	}
-	ctx, cancel := framework.Bounded(ctx, state.Timeouts().Read, r.Data.Timeouts.Read, diags)
+	ctx, cancel := tfbase.Bounded(ctx, state.Timeouts().Read, r.Data.Timeouts.Read, diags)
 	defer cancel()
 	guest := templateKind.GuestOf(ctx, state, req.Private, diags)
 	look, err := client.Inspect(ctx, guest)
 	if err != nil {
-		framework.AddError(diags, "read "+templateKind.Describe(state), err)
+		explain.AddError(diags, "read "+templateKind.Describe(state), err)
 	}
 	if diags.HasError() {
 		return
@@ -170,7 +171,7 @@ func (r *Template) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		return
 	}
 	look, err := d.Client.Inspect(ctx, templateKind.GuestOf(ctx, d.State, req.Private, d.Diags))
-	framework.AddError(d.Diags, "read "+templateKind.Describe(d.State), err)
+	explain.AddError(d.Diags, "read "+templateKind.Describe(d.State), err)
 	if look.Standing == proxmox.Ours && !look.Config.Template() {
 		d.Diags.AddError(templateKind.Describe(d.State)+" is no longer a template", "It was converted to a VM outside Terraform, and is left unchanged. "+
 			"Remove it from the state with `terraform state rm`.")

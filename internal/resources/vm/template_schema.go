@@ -10,11 +10,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/computed"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/computed"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // templateTable has the settings of a VM that its clones inherit, and what its disks are
@@ -49,19 +49,19 @@ func (r *Template) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 	attributes["disks"] = disks
 	maps.Copy(attributes, map[string]schema.Attribute{
 		"vmid": schema.Int64Attribute{
-			Optional: true, Computed: true, Validators: []validator.Int64{framework.VMID()},
+			Optional: true, Computed: true, Validators: []validator.Int64{validators.VMID()},
 			MarkdownDescription: "The template's VMID, inside the provider's `template_range`. Defaults to the next free one. " + guests.Recreates("template"),
 		},
 		"node": schema.StringAttribute{
-			Optional: true, Computed: true, Validators: []validator.String{framework.NodeName()},
+			Optional: true, Computed: true, Validators: []validator.String{validators.NodeName()},
 			MarkdownDescription: "The node to create the template on. Defaults to the provider's `defaults.node`. " + guests.Recreates("template"),
 		},
 		"storage": schema.StringAttribute{
-			Optional: true, Validators: []validator.String{framework.StorageName()},
+			Optional: true, Validators: []validator.String{validators.StorageName()},
 			MarkdownDescription: "The storage for volumes that set none. Defaults to the provider's `defaults.storage`. " + guests.Recreates("template"),
 		},
 		"pool": schema.StringAttribute{
-			Optional: true, Validators: []validator.String{framework.PoolName()},
+			Optional: true, Validators: []validator.String{validators.PoolName()},
 			MarkdownDescription: "The pool to create the template in. Defaults to the provider's `defaults.pool`. " + guests.Recreates("template"),
 		},
 		"uid":                computed.String("The random id in the template's marker, the line in its notes that proves that this resource owns it."),

@@ -5,7 +5,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
-	"terraform-provider-proxmox/internal/framework/guests"
+	"terraform-provider-proxmox/internal/engine/guests"
 )
 
 // Update changes the VM in place, or finishes one that an earlier run did not finish.

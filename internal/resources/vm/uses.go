@@ -5,11 +5,11 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/guests"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // What the table's rows need of the token.
@@ -41,16 +41,16 @@ func says(attribute string, words ...string) func(map[string]attr.Value) bool {
 
 // uses are what the plan takes beside the settings of the table: a seed's drive, and the
 // one through which PVE passes what is configured in cloud_init; a migration.
-func (d *vmDraft) uses() []framework.Use {
-	var uses []framework.Use
+func (d *vmDraft) uses() []tfbase.Use {
+	var uses []tfbase.Use
 	if drive, seen := d.cloudInitDrive(); seen && drive == "" && !settings.IsNull(d.Config.Values[cloudInitGroup.Name]) || movesCloudInitDrive(d.Config, d.State) {
-		uses = append(uses, framework.Use{Capability: "vm.cloud-init", Action: "add a cloud-init drive"})
+		uses = append(uses, tfbase.Use{Capability: "vm.cloud-init", Action: "add a cloud-init drive"})
 	}
 	if image := settings.Fields(d.Plan.Values["seed"])["volume_id"]; image != nil && image.IsUnknown() {
-		uses = append(uses, framework.Use{Capability: "vm.seed", Action: "put the seed into the VM's drive", Spare: d.spareSeed})
+		uses = append(uses, tfbase.Use{Capability: "vm.seed", Action: "put the seed into the VM's drive", Spare: d.spareSeed})
 	}
 	if d.relocates {
-		uses = append(uses, framework.Use{Capability: "vm.create-elsewhere", Action: "migrate the VM to its node", Spare: func(need privileges.Need) bool {
+		uses = append(uses, tfbase.Use{Capability: "vm.create-elsewhere", Action: "migrate the VM to its node", Spare: func(need privileges.Need) bool {
 			return need.Privilege == "VM.Config.Disk" && d.storage() == ""
 		}})
 	}
@@ -59,16 +59,16 @@ func (d *vmDraft) uses() []framework.Use {
 
 // usesOfInherited are the resource mappings of a template's devices, which Proxmox VE checks when
 // it clones them.
-func (d *vmDraft) usesOfInherited() []framework.Use {
+func (d *vmDraft) usesOfInherited() []tfbase.Use {
 	if d.template == nil {
 		return nil
 	}
-	var uses []framework.Use
+	var uses []tfbase.Use
 	for _, g := range []*settings.Group{usbGroup, pciGroup, virtiofsGroup} {
 		use := g.Uses[len(g.Uses)-1]
 		for _, device := range settings.Entries(settings.Fields(d.Has)[g.Name]) {
 			if name := use.Name(settings.Fields(device)); name != "" {
-				uses = append(uses, framework.Use{
+				uses = append(uses, tfbase.Use{
 					Capability: use.Capability, Action: "clone a device of the resource mapping " + name, Scope: privileges.Scope{use.Object: {name}},
 					Spare: func(need privileges.Need) bool { return need.Object() != use.Object },
 				})

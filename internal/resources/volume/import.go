@@ -10,10 +10,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // adopt begins the import id of a volume whose VM is unmanaged.
@@ -25,7 +26,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 	diags := &resp.Diagnostics
 	id := req.ID
 	if id == "" {
-		id = framework.IdentityText(ctx, req.Identity, "volume_id", diags)
+		id = tfbase.IdentityText(ctx, req.Identity, "volume_id", diags)
 	}
 	volid, adopts := strings.CutPrefix(id, adopt)
 	if !strings.Contains(volid, ":") { // A storage may be called "adopt".
@@ -42,7 +43,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 	defer cancel()
 	v, err := findImported(ctx, client, volid, adopts)
 	if err != nil {
-		framework.AddError(diags, "import "+volid, err)
+		explain.AddError(diags, "import "+volid, err)
 		return
 	}
 	m := model{Name: types.StringValue(fmt.Sprintf("vm-%d-%s", v.Holder.VMID, v.Slot))}

@@ -11,10 +11,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/listing"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/listing"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 var _ list.ListResourceWithConfigure = (*Resource)(nil)
@@ -33,8 +33,8 @@ func (r *Resource) ListResourceConfigSchema(_ context.Context, _ list.ListResour
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "The volumes whose holders are in the provider's `vmid_range`. Each can be imported by its identity. It reads the configuration of each VM in the range.",
 		Attributes: map[string]schema.Attribute{
-			"node":    schema.StringAttribute{Optional: true, Validators: []validator.String{framework.NodeName()}, MarkdownDescription: "Only volumes whose holder is on this node."},
-			"storage": schema.StringAttribute{Optional: true, Validators: []validator.String{framework.StorageName()}, MarkdownDescription: "Only volumes on this storage."},
+			"node":    schema.StringAttribute{Optional: true, Validators: []validator.String{validators.NodeName()}, MarkdownDescription: "Only volumes whose holder is on this node."},
+			"storage": schema.StringAttribute{Optional: true, Validators: []validator.String{validators.StorageName()}, MarkdownDescription: "Only volumes on this storage."},
 		},
 	}
 }

@@ -10,11 +10,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // model is the configuration, the plan or the state.
@@ -46,8 +46,8 @@ type birth struct {
 }
 
 // holder is the VM that owns the volume, as the state knows it.
-func (m *model) holder(ctx context.Context, private framework.PrivateReader, diags *diag.Diagnostics) proxmox.Guest {
-	born, _ := framework.GetPrivate[birth](ctx, private, privateBirth, diags)
+func (m *model) holder(ctx context.Context, private tfbase.PrivateReader, diags *diag.Diagnostics) proxmox.Guest {
+	born, _ := tfbase.GetPrivate[birth](ctx, private, privateBirth, diags)
 	return proxmox.Guest{
 		Kind: proxmox.KindVM, VMID: int(m.HolderVMID.ValueInt64()), Node: m.Node.ValueString(), UID: m.UID.ValueString(),
 		SMBIOSUUID: born.SMBIOSUUID, CTime: born.CTime,
@@ -64,13 +64,13 @@ func (m *model) take(v lifecycle.HeldVolume) {
 	}
 	m.Storage, m.Format = types.StringValue(v.Disk.Storage()), types.StringValue(v.Disk.VolumeFormat())
 	m.VolumeID, m.Protected = types.StringValue(v.ID()), types.BoolValue(v.Secured)
-	m.HolderVMID, m.Node, m.UID = types.Int64Value(int64(v.Holder.VMID)), types.StringValue(v.Holder.Node), framework.TextOrNull(v.Holder.UID)
+	m.HolderVMID, m.Node, m.UID = types.Int64Value(int64(v.Holder.VMID)), types.StringValue(v.Holder.Node), tfbase.TextOrNull(v.Holder.UID)
 }
 
 func (m *model) identify(ctx context.Context, identity *tfsdk.ResourceIdentity, diags *diag.Diagnostics) {
-	framework.SetIdentity(ctx, identity, map[string]attr.Value{"volume_id": m.VolumeID}, diags)
+	tfbase.SetIdentity(ctx, identity, map[string]attr.Value{"volume_id": m.VolumeID}, diags)
 }
 
-func saveBirth(ctx context.Context, private framework.PrivateWriter, holder proxmox.Guest, diags *diag.Diagnostics) {
-	framework.SetPrivate(ctx, private, privateBirth, birth{holder.SMBIOSUUID, holder.CTime}, diags)
+func saveBirth(ctx context.Context, private tfbase.PrivateWriter, holder proxmox.Guest, diags *diag.Diagnostics) {
+	tfbase.SetPrivate(ctx, private, privateBirth, birth{holder.SMBIOSUUID, holder.CTime}, diags)
 }

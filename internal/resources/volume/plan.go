@@ -13,12 +13,13 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // privatePlanned is the key in private state of the volume's id. Terraform plans a replacement
@@ -33,10 +34,10 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	defer cancel()
 	var config, state model
 	if !req.State.Raw.IsNull() {
-		state = framework.Get[model](ctx, req.State, diags)
+		state = tfbase.Get[model](ctx, req.State, diags)
 	}
 	if !req.Plan.Raw.IsNull() {
-		config = framework.Get[model](ctx, req.Config, diags)
+		config = tfbase.Get[model](ctx, req.Config, diags)
 	}
 	switch {
 	case diags.HasError():
@@ -54,7 +55,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 }
 
 // claimName refuses a name that another volume of the configuration has.
-func (r *Resource) claimName(m *model, claim framework.VolumeClaim, diags *diag.Diagnostics) {
+func (r *Resource) claimName(m *model, claim tfbase.VolumeClaim, diags *diag.Diagnostics) {
 	if settings.IsKnown(m.Name) && r.Data.Volumes.Claim(m.String(), claim) != "" {
 		diags.AddAttributeError(path.Root("name"), fmt.Sprintf("Two volumes have the name %q", m.Name.ValueString()),
 			"The name identifies a volume after an interrupted apply. Give each its own, for example with count.index or each.key.")
@@ -73,20 +74,20 @@ func (r *Resource) planCreate(ctx context.Context, plan model, req resource.Modi
 	if !r.Ready() || !r.Data.RequireVMIDRange(diags) || !r.Data.RequireQuorum(ctx, diags) {
 		return plan
 	}
-	old, _ := framework.GetPrivate[string](ctx, req.Private, privatePlanned, diags)
-	r.claimName(&plan, framework.VolumeClaim{By: cmp.Or(old, codec.NewUID())}, diags)
+	old, _ := tfbase.GetPrivate[string](ctx, req.Private, privatePlanned, diags)
+	r.claimName(&plan, tfbase.VolumeClaim{By: cmp.Or(old, codec.NewUID())}, diags)
 	if old != "" {
 		r.checkReplaced(ctx, old, diags)
 	}
 	if !placed {
 		plan.Node = r.defaultNode(ctx, plan.Storage, diags)
 	}
-	var where framework.NewVolume
+	var where tfbase.NewVolume
 	if storage, ok := r.checkStorage(ctx, &plan, diags); ok && storage.Type != "" && !bool(storage.Shared) {
 		where.Node = plan.Node.ValueString()
 	}
 	r.Data.Volumes.Create(plan.Name.ValueString(), where)
-	framework.AddError(diags, "find an id for the holder of "+plan.String(), r.Data.Client.IDs.Room(ctx))
+	explain.AddError(diags, "find an id for the holder of "+plan.String(), r.Data.Client.IDs.Room(ctx))
 	return plan
 }
 
@@ -97,7 +98,7 @@ func (r *Resource) defaultNode(ctx context.Context, storage types.String, diags 
 		return types.StringValue(r.Data.Defaults.Node)
 	}
 	nodes, err := r.Data.Client.View.Nodes(ctx)
-	framework.AddError(diags, "list the nodes", err)
+	explain.AddError(diags, "list the nodes", err)
 	if err != nil || storage.IsUnknown() {
 		return types.StringUnknown()
 	}
@@ -120,15 +121,15 @@ func (r *Resource) defaultNode(ctx context.Context, storage types.String, diags 
 // checkStorage checks the planned node, storage and format, and the token's privileges.
 func (r *Resource) checkStorage(ctx context.Context, plan *model, diags *diag.Diagnostics) (proxmox.NodeStorage, bool) {
 	client, node := r.Data.Client, plan.Node.ValueString()
-	if node == "" || plan.Storage.IsUnknown() || !framework.CheckNode(ctx, client, node, path.Root("node"), diags) {
+	if node == "" || plan.Storage.IsUnknown() || !tfbase.CheckNode(ctx, client, node, path.Root("node"), diags) {
 		return proxmox.NodeStorage{}, false
 	}
 	storages, err := client.View.Storages(ctx, node)
 	if err != nil {
-		framework.AddError(diags, "list the storages of node "+node, err)
+		explain.AddError(diags, "list the storages of node "+node, err)
 		return proxmox.NodeStorage{}, false
 	}
-	storage, ok := framework.FindStorage(ctx, client, storages, node, plan.Storage.ValueString(), "images", path.Root("storage"), diags)
+	storage, ok := tfbase.FindStorage(ctx, client, storages, node, plan.Storage.ValueString(), "images", path.Root("storage"), diags)
 	if !ok {
 		return storage, false
 	}
@@ -136,7 +137,7 @@ func (r *Resource) checkStorage(ctx context.Context, plan *model, diags *diag.Di
 		diags.AddAttributeError(path.Root("format"), fmt.Sprintf("Storage %s does not support the format %s", storage.Storage, format),
 			fmt.Sprintf("It is of type %s and supports %s. Remove format, or choose another storage.", storage.Type, strings.Join(storage.Formats.Supported(), ", ")))
 	}
-	use := framework.Use{Capability: "volume", Action: "manage " + plan.String(), Scope: privileges.Scope{"images": {storage.Storage}}}
+	use := tfbase.Use{Capability: "volume", Action: "manage " + plan.String(), Scope: privileges.Scope{"images": {storage.Storage}}}
 	if settings.IsKnown(plan.HolderVMID) {
 		use.Scope["vmid"] = []string{plan.HolderVMID.String()}
 	} else if pool := r.Data.Defaults.Pool; pool != "" {
@@ -164,11 +165,11 @@ func (r *Resource) planUpdate(ctx context.Context, config model, state *model, r
 			resp.RequiresReplace.Append(path.Root(name))
 		}
 	}
-	framework.SetPrivate(ctx, resp.Private, privatePlanned, state.VolumeID.ValueString(), diags)
+	tfbase.SetPrivate(ctx, resp.Private, privatePlanned, state.VolumeID.ValueString(), diags)
 	if !r.Ready() {
 		return plan
 	}
-	r.claimName(&plan, framework.VolumeClaim{By: state.VolumeID.ValueString(), Held: plan.Name.Equal(state.Name)}, diags)
+	r.claimName(&plan, tfbase.VolumeClaim{By: state.VolumeID.ValueString(), Held: plan.Name.Equal(state.Name)}, diags)
 	r.Data.Hold(state.VolumeID.ValueString())
 	changes := !plan.Name.Equal(state.Name) || !plan.SizeGiB.Equal(state.SizeGiB) || !plan.Node.Equal(state.Node) || !state.Protected.ValueBool()
 	if !changes && len(resp.RequiresReplace) == 0 || !r.Data.RequireQuorum(ctx, diags) {
@@ -194,7 +195,7 @@ func (r *Resource) checkUpdate(ctx context.Context, plan, state *model, holder p
 		err = client.Gate.CheckRange(holder)
 	}
 	if err != nil {
-		framework.AddError(diags, "update "+state.String(), err)
+		explain.AddError(diags, "update "+state.String(), err)
 		return
 	}
 	if backup, _ := v.Disk.Get("backup"); v.Holder.UID == "" || backup != "0" {
@@ -207,7 +208,7 @@ func (r *Resource) checkUpdate(ctx context.Context, plan, state *model, holder p
 			diags.AddAttributeError(path.Root("node"), fmt.Sprintf("Cannot move %s to another node: its storage is local", state),
 				fmt.Sprintf("Its data are on %s of %s. Set node = %[2]q.", storage.Storage, state.Node.ValueString()))
 		}
-		framework.Use{Capability: "vm.migrate", Action: "migrate the holder of " + state.String(), Scope: privileges.Scope{"vmid": {state.HolderVMID.String()}}}.Check(ctx, client, diags)
+		tfbase.Use{Capability: "vm.migrate", Action: "migrate the holder of " + state.String(), Scope: privileges.Scope{"vmid": {state.HolderVMID.String()}}}.Check(ctx, client, diags)
 	}
 	if settings.IsKnown(plan.SizeGiB) && !plan.SizeGiB.Equal(state.SizeGiB) {
 		checkGrowth(ctx, client, v, plan, state, diags)
@@ -227,7 +228,7 @@ func checkGrowth(ctx context.Context, client *proxmox.Client, v lifecycle.HeldVo
 		return
 	}
 	_, err := lifecycle.ResizingUser(ctx, client, v)
-	framework.AddAttributeError(diags, here, "grow "+state.String(), err)
+	explain.AddAttributeError(diags, here, "grow "+state.String(), err)
 }
 
 var errUnmarked = errors.New("its holder has no marker. Apply the configuration with the volume once, which writes the marker, or remove the volume from the state")
@@ -277,7 +278,7 @@ func (r *Resource) checkUsers(ctx context.Context, v lifecycle.HeldVolume, diags
 func addDeleteError(diags *diag.Diagnostics, state *model, err error) {
 	var inUse *lifecycle.VolumeInUseError
 	if !errors.As(err, &inUse) {
-		framework.AddError(diags, "delete "+state.String(), err)
+		explain.AddError(diags, "delete "+state.String(), err)
 		return
 	}
 	diags.AddError(fmt.Sprintf("Cannot delete %s: it is in use", state),

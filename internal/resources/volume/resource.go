@@ -10,29 +10,30 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/framework"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-var _ framework.Importable = (*Resource)(nil)
+var _ tfbase.Importable = (*Resource)(nil)
 
 // Resource is proxmox_volume.
-type Resource struct{ framework.ResourceBase }
+type Resource struct{ tfbase.ResourceBase }
 
 // New returns the resource. Its id changes where somebody moves the volume to another storage.
-func New() *Resource { return &Resource{framework.ResourceBase{Name: "volume", MutableIdentity: true}} }
+func New() *Resource { return &Resource{tfbase.ResourceBase{Name: "volume", MutableIdentity: true}} }
 
 // Create creates the holder with its volume. After an error nothing is in the state: the next
 // apply finds an unfinished holder by the volume's name.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	diags := &resp.Diagnostics
-	plan, client := framework.Begin[model](ctx, r.Data, req.Plan, diags)
+	plan, client := tfbase.Begin[model](ctx, r.Data, req.Plan, diags)
 	if client == nil {
 		return
 	}
-	bounded, cancel := framework.Bounded(ctx, plan.Timeouts.Create, r.Data.Timeouts.Create, diags)
+	bounded, cancel := tfbase.Bounded(ctx, plan.Timeouts.Create, r.Data.Timeouts.Create, diags)
 	defer cancel()
 	v, warnings, err := lifecycle.CreateVolume(bounded, client, lifecycle.VolumeSpec{
 		Name: plan.Name.ValueString(), Node: plan.Node.ValueString(), Storage: plan.Storage.ValueString(),
@@ -42,7 +43,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		diags.AddWarning("Creating "+plan.String()+" gave warnings", strings.Join(warnings, "\n"))
 	}
 	if err != nil {
-		framework.AddError(diags, "create "+plan.String(), err,
+		explain.AddError(diags, "create "+plan.String(), err,
 			fmt.Sprintf("If Proxmox VE has created the VM volume-%s nevertheless, the next apply takes it over.", plan.Name.ValueString()))
 		return
 	}
@@ -91,7 +92,7 @@ func locate(ctx context.Context, client *proxmox.Client, m *model, holder proxmo
 // Read refreshes the state. A volume whose holder cannot be reached stays as it was.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	diags := &resp.Diagnostics
-	state, client := framework.Begin[model](ctx, r.Data, req.State, diags)
+	state, client := tfbase.Begin[model](ctx, r.Data, req.State, diags)
 	if client == nil {
 		return
 	}
@@ -99,7 +100,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	if r.Data.KeepsState(ctx, diags) {
 		return
 	}
-	ctx, cancel := framework.Bounded(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, diags)
+	ctx, cancel := tfbase.Bounded(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, diags)
 	defer cancel()
 	v, err := locate(ctx, client, &state, state.holder(ctx, resp.Private, diags))
 	switch {
@@ -107,9 +108,9 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		diags.AddWarning("The "+state.String()+" was deleted outside Terraform", err.Error())
 		resp.State.RemoveResource(ctx)
 	case proxmox.HasStanding(err, proxmox.Unreachable), proxmox.HasStanding(err, proxmox.Stub):
-		framework.AddWarning(diags, "read "+state.String()+"; its last known state is kept", err)
+		explain.AddWarning(diags, "read "+state.String()+"; its last known state is kept", err)
 	case err != nil:
-		framework.AddError(diags, "read "+state.String(), err)
+		explain.AddError(diags, "read "+state.String(), err)
 	default:
 		uid := state.UID
 		state.take(v)
@@ -125,12 +126,12 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 // Update marks and protects the holder, renames and grows the volume, and migrates the holder.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	diags := &resp.Diagnostics
-	plan := framework.Get[model](ctx, req.Plan, diags)
-	state, client := framework.Begin[model](ctx, r.Data, req.State, diags)
+	plan := tfbase.Get[model](ctx, req.Plan, diags)
+	state, client := tfbase.Begin[model](ctx, r.Data, req.State, diags)
 	if client == nil {
 		return
 	}
-	bounded, cancel := framework.Bounded(ctx, plan.Timeouts.Update, r.Data.Timeouts.Update, diags)
+	bounded, cancel := tfbase.Bounded(ctx, plan.Timeouts.Update, r.Data.Timeouts.Update, diags)
 	defer cancel()
 	holder := state.holder(ctx, req.Private, diags)
 	defer r.Data.Volumes.LockHolder(holder.VMID)()
@@ -139,7 +140,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		plan.UID, err = change(bounded, client, v, &plan, &state)
 	}
 	if err != nil {
-		framework.AddError(diags, "update "+state.String(), err)
+		explain.AddError(diags, "update "+state.String(), err)
 		plan = state // The next refresh shows what has changed.
 	}
 	diags.Append(resp.State.Set(context.WithoutCancel(ctx), &plan)...)
@@ -176,11 +177,11 @@ func change(ctx context.Context, client *proxmox.Client, v lifecycle.HeldVolume,
 // Delete deletes the volume unless a guest names it. One that is gone is a success.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	diags := &resp.Diagnostics
-	state, client := framework.Begin[model](ctx, r.Data, req.State, diags)
+	state, client := tfbase.Begin[model](ctx, r.Data, req.State, diags)
 	if client == nil {
 		return
 	}
-	ctx, cancel := framework.Bounded(ctx, state.Timeouts.Delete, r.Data.Timeouts.Delete, diags)
+	ctx, cancel := tfbase.Bounded(ctx, state.Timeouts.Delete, r.Data.Timeouts.Delete, diags)
 	defer cancel()
 	holder := state.holder(ctx, req.Private, diags)
 	defer r.Data.Volumes.LockHolder(holder.VMID)()

@@ -11,9 +11,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
-	"terraform-provider-proxmox/internal/framework"
-	"terraform-provider-proxmox/internal/framework/computed"
-	"terraform-provider-proxmox/internal/framework/settings"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/tfbase/computed"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // longestName leaves room in a DNS label for the prefix of the holder's name.
@@ -29,12 +29,12 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			"On a local storage it keeps its VM on that node, without `ha` and `replication`.",
 		Attributes: map[string]schema.Attribute{
 			"name": schema.StringAttribute{
-				Required: true, Validators: []validator.String{framework.DNSName(), stringvalidator.LengthAtMost(longestName)},
+				Required: true, Validators: []validator.String{validators.DNSName(), stringvalidator.LengthAtMost(longestName)},
 				MarkdownDescription: "The volume's name: letters, digits, dots and hyphens. It must be unique in the configuration, and should be unique among the volumes " +
 					"in `vmid_range`: after an interrupted apply, the next one finds the volume by its name.",
 			},
 			"storage": schema.StringAttribute{
-				Required: true, Validators: []validator.String{framework.StorageName()},
+				Required: true, Validators: []validator.String{validators.StorageName()},
 				MarkdownDescription: "The storage, with the content `images`. Changing this **destroys the volume and its data**, and creates an empty one.",
 			},
 			"size_gib": schema.Float64Attribute{
@@ -42,7 +42,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 				MarkdownDescription: "The size in GiB, whole MiB. The volume grows in place, also under a running VM; it cannot shrink.",
 			},
 			"node": schema.StringAttribute{
-				Optional: true, Computed: true, Validators: []validator.String{framework.NodeName()},
+				Optional: true, Computed: true, Validators: []validator.String{validators.NodeName()},
 				MarkdownDescription: "The node of the holder, and of the data on a local storage. Defaults to the provider's `defaults.node`, or else to the first node that has the shared storage. " +
 					"It can change only on a shared storage, where it migrates the holder.",
 			},

@@ -1,0 +1,198 @@
+package guests
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// Result is the state after an apply: what was planned, and what was found out. What
+// only one kind has may still be unknown in it.
+func (a *Apply) Result(ctx context.Context, finished bool) settings.Document {
+	state := a.Plan.Clone()
+	r := &settings.Reader{Purpose: settings.Settling}
+	if a.Latest != nil {
+		r.Values = Wanted(a.Latest)
+	}
+	if a.Latest != nil && a.Defaults.ReportInherited {
+		a.Kind.inherit(state, a.Latest, attr.Value.IsUnknown)
+	}
+	state.Put(r.Object(a.Kind.Table, "", state.Object()))
+	a.unread = r.Err()
+	if a.Latest != nil {
+		a.Kind.report(state, a.Latest, true)
+		a.saveAddresses(ctx, state)
+	} else {
+		a.saveUnread(state)
+	}
+	a.Kind.reportDeprecated(state, a.Plan.Values["network"])
+	state.Values["vmid"] = types.Int64Value(int64(a.Guest.VMID))
+	state.Values["uid"] = types.StringValue(a.Guest.UID)
+	state.Values["provisioned"], state.Values["marked"] = types.BoolValue(finished), types.BoolValue(true)
+	Settle(state, "node", a.Guest.Node)
+	return state
+}
+
+// Save writes a result. Every value in it is known then, whatever the apply came to.
+func (a *Apply) Save(ctx context.Context, state settings.Document) {
+	Settle(state, "status", a.Status())
+	if state.Values[settings.AppliedName].IsUnknown() {
+		a.saveApplied(state)
+	}
+	state.SetNull()
+	explain.AddWarning(a.Diags, "read all settings of "+a.Kind.Describe(state), a.unread)
+	state.Save(ctx, &a.result.Raw, a.Diags)
+	a.SavePrivate(ctx)
+	standing := proxmox.Ours
+	if !state.Provisioned() {
+		standing = proxmox.Unfinished
+	}
+	tfbase.SetPrivate(ctx, a.Private, privateStanding, standing.String(), a.Diags)
+	SaveIdentity(ctx, a.identity, state, a.Diags)
+}
+
+// saveUnread gives the devices and addresses that were to be known after apply where the
+// guest was not read since: those of before.
+func (a *Apply) saveUnread(state settings.Document) {
+	if planned := settings.Entries(state.Values["devices"]); planned != nil {
+		state.Values["devices"] = types.MapValueMust(types.StringType, settleDevices(planned, settings.Entries(a.State.Values["devices"])))
+	}
+	if planned := settings.Entries(state.Values["addresses"]); planned != nil {
+		state.Values["addresses"] = types.MapValueMust(addressType, settleAddresses(planned, settings.Entries(a.State.Values["addresses"])))
+	}
+}
+
+// saveAddresses fills the addresses that were to be known after apply.
+func (a *Apply) saveAddresses(ctx context.Context, state settings.Document) {
+	if !state.Values["addresses_stale"].IsUnknown() {
+		return
+	}
+	found := a.found
+	if found == nil {
+		found = new(a.findAddresses(ctx))
+	}
+	a.Kind.reportAddresses(state, a.Latest, *found, a.State.Values["addresses"], true)
+}
+
+// findAddresses asks a guest that runs, unless it has just been started and nobody
+// waited for it: then it has none yet.
+func (a *Apply) findAddresses(ctx context.Context) Found {
+	asks := a.Status() == PowerRunning && (Waits(a.Plan) || !a.Started)
+	return a.Kind.Addresses(ctx, a.Client, a.Latest, a.Plan, asks)
+}
+
+// SaveFailed keeps the state of before an update that failed, but for what has
+// certainly changed: where the guest is, and whose.
+func (a *Apply) SaveFailed(ctx context.Context) {
+	state := a.State.Clone()
+	if a.Guest.Node != "" {
+		state.Values["node"] = types.StringValue(a.Guest.Node)
+	}
+	if a.marked {
+		state.Values["uid"], state.Values["marked"] = types.StringValue(a.Guest.UID), types.BoolValue(true)
+	}
+	a.saveApplied(state)
+	maps.Copy(state.Values, a.around)
+	state.Save(ctx, &a.result.Raw, a.Diags)
+	a.SavePrivate(ctx)
+}
+
+// Settle gives a text that was to be known after apply.
+func Settle(d settings.Document, name, value string) {
+	if d.Values[name].IsUnknown() && value != "" {
+		d.Values[name] = types.StringValue(value)
+	}
+}
+
+// SavePrivate writes what the next run has to know beside the state.
+func (a *Apply) SavePrivate(ctx context.Context) {
+	if a.marked {
+		tfbase.DropPrivate(ctx, a.Private, privateAdopting, a.Diags)
+	}
+	if a.Configured {
+		tfbase.DropPrivate(ctx, a.Private, privateImported, a.Diags)
+	}
+	if a.task.IsZero() {
+		tfbase.DropPrivate(ctx, a.Private, privateTask, a.Diags)
+	} else {
+		tfbase.SetPrivate(ctx, a.Private, privateTask, a.task.String(), a.Diags)
+	}
+	saveBirth(ctx, a.Private, a.Guest, a.Diags)
+}
+
+// saveApplied notes what the next run has to know of this one.
+func (a *Apply) saveApplied(state settings.Document) {
+	if a.Configured {
+		state.Values[settings.AppliedName] = a.Kind.given(a.Config).Value(a.knownDisks())
+	}
+}
+
+// knownDisks are the slots of the volumes that go with the guest: of a new one all
+// that it has.
+func (a *Apply) knownDisks() []string {
+	known := slices.Clone(a.Known)
+	for _, g := range a.Kind.Table.Groups {
+		if g.Volume != nil {
+			known = slices.AppendSeq(known, maps.Keys(settings.Entries(a.Config.Values[g.Name])))
+		}
+	}
+	if a.First && a.Latest != nil {
+		known = append(known, a.Kind.volumeSlots(Everything(a.Latest))...)
+	}
+	slices.Sort(known)
+	return slices.Compact(known)
+}
+
+// SaveIdentity writes the identity, which Terraform 1.12 and newer know.
+func SaveIdentity(ctx context.Context, identity *tfsdk.ResourceIdentity, state settings.Document, diags *diag.Diagnostics) {
+	tfbase.SetIdentity(ctx, identity, map[string]attr.Value{"vmid": state.Values["vmid"], "uid": state.Values["uid"]}, diags)
+}
+
+// settleDevices gives the devices that were to be known after apply. The CLI wants
+// those that were planned, and no others: what somebody else did meanwhile shows at the
+// next refresh.
+func settleDevices(planned, real map[string]attr.Value) map[string]attr.Value {
+	for slot, device := range planned {
+		if !device.IsUnknown() {
+			continue
+		}
+		planned[slot] = types.StringValue("")
+		if now, exists := real[slot]; exists {
+			planned[slot] = now
+		}
+	}
+	return planned
+}
+
+// report fills the attributes that show the guest's configuration. With settle
+// only those that were to be known after apply.
+func (k *Kind) report(state settings.Document, config *proxmox.GuestConfig, settle bool) {
+	set := func(name string, value attr.Value) {
+		if !settle || state.Values[name].IsUnknown() {
+			state.Values[name] = value
+		}
+	}
+	devices := map[string]attr.Value{}
+	for key, value := range Wanted(config) {
+		if k.isDevice(key) {
+			devices[key] = types.StringValue(value)
+		}
+	}
+	if planned := settings.Entries(state.Values["devices"]); settle && planned != nil {
+		state.Values["devices"] = types.MapValueMust(types.StringType, settleDevices(planned, devices))
+	}
+	pending := config.PendingKeys()
+	slices.Sort(pending)
+	set("devices", types.MapValueMust(types.StringType, devices))
+	set("reboot_required", types.SetValueMust(types.StringType, settings.Texts(pending)))
+}

@@ -1,0 +1,206 @@
+package guests
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+// What Terraform can save depends on whether an apply ends with an error: that
+// taints the guest.
+func TestApplyOutcomes(t *testing.T) {
+	t.Parallel()
+	failed := errors.New("task failed")
+	waited := &WaitError{What: "the guest agent", Err: context.DeadlineExceeded}
+	known := proxmox.Guest{VMID: 20001}
+	tests := map[string]struct {
+		guest     proxmox.Guest
+		first     bool
+		onTimeout string
+		cancelled bool
+		err       error
+		finished  bool
+		fails     bool
+		warns     string
+	}{
+		"well":                               {guest: known, first: true, finished: true},
+		"with a failed task":                 {guest: known, first: true, err: failed, fails: true},
+		"cancelled in a clone":               {guest: known, first: true, cancelled: true, err: context.Canceled, warns: "interrupted"},
+		"cancelled before there is an id":    {first: true, cancelled: true, err: context.Canceled, fails: true},
+		"cancelled in an update":             {guest: known, cancelled: true, err: context.Canceled, fails: true},
+		"after the deadline":                 {guest: known, first: true, err: fmt.Errorf("clone: %w", context.DeadlineExceeded), warns: "timed out after"},
+		"too late for an id":                 {first: true, err: context.DeadlineExceeded, fails: true},
+		"too late in an update":              {guest: known, err: context.DeadlineExceeded, fails: true},
+		"a wait that times out":              {guest: known, first: true, onTimeout: "warn", err: waited, warns: "timed out waiting for the guest agent"},
+		"the last write fails":               {guest: known, first: true, onTimeout: OnTimeoutFail, err: &lastWriteError{proxmox.KindVM, failed}, warns: "marker"},
+		"a wait that times out, not allowed": {guest: known, first: true, onTimeout: OnTimeoutFail, err: waited, fails: true},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			var diags diag.Diagnostics
+			plan := settings.Document{Values: map[string]attr.Value{"on_wait_timeout": types.StringValue(test.onTimeout)}}
+			a := &Apply{Kind: &Kind{Kind: proxmox.KindVM}, Plan: plan, Diags: &diags, Guest: test.guest, First: test.first, action: "create it", timeout: time.Minute}
+			finished := a.Run(ctx, func(context.Context) error {
+				if test.cancelled {
+					cancel()
+				}
+				return test.err
+			})
+			if finished != test.finished || diags.HasError() != test.fails {
+				t.Errorf("finished %t, %v", finished, diags)
+			}
+			if test.warns != "" && (diags.WarningsCount() != 1 || !strings.Contains(diags[0].Summary(), test.warns)) {
+				t.Errorf("want a warning of %q, got %v", test.warns, diags)
+			}
+		})
+	}
+}
+
+func TestVolumesToGrow(t *testing.T) {
+	t.Parallel()
+	config := &proxmox.GuestConfig{Kind: proxmox.KindVM, Current: map[string]string{
+		"scsi0": "local-lvm:vm-110-disk-0,size=3584M", "scsi1": "local-lvm:vm-110-disk-1,size=1G", "mp0": "local-lvm:vm-110-disk-2,mp=/a,size=1G",
+	}}
+	sizes := map[string]attr.Value{"scsi0": gib(20), "scsi1": gib(1), "scsi2": gib(9), "mp0": gib(2)}
+	found, err := tooSmall(config, sizes)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if want := []string{"mp0", "scsi0"}; !slices.Equal(found, want) {
+		t.Errorf("too small are %v", found)
+	}
+	if _, err = tooSmall(config, map[string]attr.Value{"scsi0": gib(3)}); err == nil || !strings.Contains(err.Error(), "shrink") {
+		t.Errorf("shrinking gives %v", err)
+	}
+}
+
+func gib(size float64) attr.Value { return types.Float64Value(size) }
+
+func nic(mac string, ipv4, ipv6 []string) attr.Value {
+	return types.ObjectValueMust(addressType.AttrTypes, map[string]attr.Value{
+		"mac":  types.StringValue(mac),
+		"ipv4": types.ListValueMust(types.StringType, settings.Texts(ipv4)),
+		"ipv6": types.ListValueMust(types.StringType, settings.Texts(ipv6)),
+	})
+}
+
+func TestAddresses(t *testing.T) {
+	t.Parallel()
+	told := Found{Slots: map[string][]netip.Prefix{"net0": prefixes("10.0.0.10/24", "10.0.0.9/24", "10.0.0.2/32", "127.0.0.1/8", "fe80::1/64", "ff02::1/128", "2001:db8::5/64")}}
+	configured := Found{Slots: told.Slots, Given: map[string]Addressing{"net0": ParseAddressing("10.0.0.9/24", "")}}
+	stale := Configured(map[string]Addressing{"net0": ParseAddressing("10.0.0.7/24", "auto")})
+	stale.Stale = true
+	for name, test := range map[string]struct {
+		found      Found
+		last, want attr.Value
+	}{
+		"what is told, in its order, those that wander last": {
+			told, nic("", []string{"10.0.0.1"}, nil), nic("AA", []string{"10.0.0.10", "10.0.0.9", "10.0.0.2"}, []string{"2001:db8::5"}),
+		},
+		"the configured one first": {configured, nil, nic("AA", []string{"10.0.0.9", "10.0.0.10", "10.0.0.2"}, []string{"2001:db8::5"})},
+		"else the last known ones": {stale, nic("AA", []string{"10.0.0.5"}, nil), nic("AA", []string{"10.0.0.5"}, nil)},
+		"else the configured ones": {stale, nic("AA", nil, nil), nic("AA", []string{"10.0.0.7"}, nil)},
+	} {
+		if got := test.found.device("net0", "AA", test.last); !got.Equal(test.want) {
+			t.Errorf("%s: %s, want %s", name, got, test.want)
+		}
+	}
+}
+
+func TestAddressesAfterAnApply(t *testing.T) {
+	t.Parallel()
+	unknown := types.ListUnknown(types.StringType)
+	before, now := nic("AA", []string{"10.0.0.5"}, nil), nic("BB", []string{"10.0.0.6"}, []string{"2001:db8::6"})
+	partly := types.ObjectValueMust(addressType.AttrTypes, map[string]attr.Value{"mac": types.StringValue("AA"), "ipv4": unknown, "ipv6": unknown})
+	nothing := types.ObjectValueMust(addressType.AttrTypes, map[string]attr.Value{
+		"mac": types.StringValue("AA"), "ipv4": types.ListNull(types.StringType), "ipv6": types.ListNull(types.StringType),
+	})
+	for name, test := range map[string]struct{ planned, real, want map[string]attr.Value }{
+		"what the plan knew stands": {
+			map[string]attr.Value{"net0": before}, map[string]attr.Value{"net0": now}, map[string]attr.Value{"net0": before},
+		},
+		"the rest is found out": {
+			map[string]attr.Value{"net0": partly}, map[string]attr.Value{"net0": now}, map[string]attr.Value{"net0": nic("AA", []string{"10.0.0.6"}, []string{"2001:db8::6"})},
+		},
+		"a device that went meanwhile has none, one that came shows later": {
+			map[string]attr.Value{"net0": partly}, map[string]attr.Value{"net1": now}, map[string]attr.Value{"net0": nothing},
+		},
+	} {
+		got := types.MapValueMust(addressType, settleAddresses(test.planned, test.real))
+		if want := types.MapValueMust(addressType, test.want); !got.Equal(want) {
+			t.Errorf("%s: %s, want %s", name, got, want)
+		}
+	}
+}
+
+func prefixes(texts ...string) []netip.Prefix {
+	var all []netip.Prefix
+	for _, text := range texts {
+		all = append(all, netip.MustParsePrefix(text))
+	}
+	return all
+}
+
+func TestAddressesAreComplete(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		ipv4, ipv6 string
+		told       string
+		want       bool
+	}{
+		"nothing configured, nothing told": {"", "", "fe80::1/64", false},
+		"nothing configured":               {"", "", "10.0.0.5/24", true},
+		"no lease yet":                     {"dhcp", "", "2001:db8::5/64", false},
+		"leased":                           {"dhcp", "", "10.0.0.5/24", true},
+		"one family is missing":            {"dhcp", "auto", "10.0.0.5/24", false},
+		"SLAAC, and none from a router":    {"", "auto", "fe80::1/64", false},
+		"SLAAC, and a lease alone":         {"", "auto", "10.0.0.5/24", false},
+		"SLAAC":                            {"", "auto", "2001:db8::5/64", true},
+		"another address":                  {"10.0.0.6/24", "", "10.0.0.5/24", false},
+		"the static one":                   {"10.0.0.5/24", "", "10.0.0.5/24", true},
+	} {
+		found := Found{Slots: map[string][]netip.Prefix{"net0": prefixes(test.told)}}
+		if test.ipv4 != "" || test.ipv6 != "" {
+			found.Given = map[string]Addressing{"net0": ParseAddressing(test.ipv4, test.ipv6)}
+		}
+		if got := found.Complete(); got != test.want {
+			t.Errorf("%s: %t", name, got)
+		}
+	}
+}
+
+func TestStopping(t *testing.T) {
+	t.Parallel()
+	stop := func(timeout string, force attr.Value) attr.Value {
+		return StopGroup("VM", "it").Object(map[string]attr.Value{"shutdown_timeout": types.StringValue(timeout), "force": force})
+	}
+	for name, test := range map[string]struct {
+		stop    attr.Value
+		timeout time.Duration
+		force   bool
+	}{
+		"nothing":    {nil, time.Minute, true},
+		"configured": {stop("5m", types.BoolValue(false)), 5 * time.Minute, false},
+		"at once":    {stop("0s", types.BoolNull()), 0, true},
+	} {
+		timeout, force := Stopping(settings.Document{Values: map[string]attr.Value{"stop": test.stop}})
+		if timeout != test.timeout || force != test.force {
+			t.Errorf("%s: %s, %t", name, timeout, force)
+		}
+	}
+}

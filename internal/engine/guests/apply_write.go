@@ -1,0 +1,100 @@
+package guests
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// Wanted are a configuration's values with pending changes merged in, and the
+// description without its marker.
+func Wanted(config *proxmox.GuestConfig) map[string]string {
+	values := maps.Clone(config.Current)
+	if values == nil {
+		values = map[string]string{}
+	}
+	maps.Copy(values, config.Pending)
+	for _, key := range config.PendingDelete {
+		delete(values, key)
+	}
+	values["description"] = codec.SplitDescription(values["description"])
+	return values
+}
+
+// Configure writes the configuration. What PVE refuses, or a node does not know,
+// is the caller's to judge by the error.
+func (a *Apply) Configure(ctx context.Context, build func(*proxmox.GuestConfig) (proxmox.ConfigUpdate, error)) error {
+	own := a.Spend()
+	before, err := lifecycle.Configure(ctx, a.Client, a.Guest, own, build)
+	if a.unspent = nil; own != nil && !own.Spent() {
+		a.unspent = own
+	}
+	if before != nil {
+		a.note(before)
+	}
+	return err
+}
+
+// Writer compares what is configured with what was read, and asks create for the
+// first value of a slot that the guest lacks.
+func (a *Apply) Writer(config *proxmox.GuestConfig, create func(g *settings.Group, slot string, planned map[string]attr.Value) (string, error)) (*settings.Writer, error) {
+	real := Wanted(config)
+	w := &settings.Writer{Applied: a.applied(), Real: real, Now: maps.Clone(real), Create: func(g *settings.Group, slot string, planned attr.Value) (string, error) {
+		return create(g, slot, settings.Fields(planned))
+	}}
+	w.Object(a.Kind.Table, path.Empty(), "", a.Config.Object(), a.Plan.Object())
+	return w, errors.Join(w.Problems...)
+}
+
+// applied are the paths of what was applied, and of what is configured and, by the
+// state, holds already: an imported guest's defaults are not written out, some of
+// which PVE takes from root alone.
+func (a *Apply) applied() settings.Applied {
+	applied := settings.Applied{}
+	maps.Copy(applied, a.Applied)
+	a.Kind.Table.EachIn(path.Empty(), a.Config.Object(), a.Plan.Object(), a.State.Object(), func(_ *settings.Setting, at path.Path, planned, held attr.Value) {
+		if held != nil && settings.IsKnown(planned) && planned.Equal(held) {
+			applied[at.String()] = true
+		}
+	})
+	return applied
+}
+
+// ConfigUpdate turns what was compared into one change, the marker kept in the
+// description, and notes the volumes that it makes.
+func (a *Apply) ConfigUpdate(w *settings.Writer, config *proxmox.GuestConfig, marker codec.Marker) (proxmox.ConfigUpdate, error) {
+	description, err := codec.JoinDescription(w.Now["description"], marker)
+	if err != nil {
+		return proxmox.ConfigUpdate{}, err
+	}
+	if a.State.Exists() && !a.First && a.State.Values[tagsName].Equal(a.Plan.Values[tagsName]) {
+		w.Now[tagsName] = w.Real[tagsName] // PVE may have them in lower case.
+	}
+	w.Now["description"], w.Real["description"] = description, strings.TrimRight(config.Description(), "\n")
+	update := w.Update()
+	a.Known = append(a.Known, a.Kind.volumeSlots(update.Set)...)
+	return update, nil
+}
+
+// Removed are the slots of a map that were applied and are no longer configured.
+func Removed(name string, applied settings.Applied, config settings.Document) []string {
+	configured := config.Values[name]
+	if configured != nil && configured.IsUnknown() {
+		return nil
+	}
+	kept := settings.Entries(configured)
+	return slices.DeleteFunc(applied.Slots(settings.At(name)), func(slot string) bool {
+		_, stays := kept[slot]
+		return stays
+	})
+}

@@ -1,0 +1,162 @@
+package guests
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/validators"
+)
+
+// around are the settings that PVE keeps beside a guest's configuration: whether HA manages
+// it, and where its volumes are copied to. They have calls of their own, and are read only
+// of guests that have them in the state.
+var around = &settings.Group{Groups: []*settings.Group{haGroup, replicationGroup}}
+
+var haGroup = &settings.Group{
+	Name: "ha", Device: "ha",
+	Doc: "Puts the guest under high availability (HA): when its node fails, the HA manager restarts it on another. `{}` is enough. " +
+		"Removing this takes the guest out of HA without starting or stopping it. Its volumes must be on shared storage, or covered by `replication`. " +
+		"Changing HA requires `Sys.Console` on `/`.",
+	Settings: []settings.Setting{
+		{
+			Name: "state", Key: "state", Place: settings.Whole{}, Form: settings.Choice(proxmox.HAStarted, proxmox.HAStopped, proxmox.HADisabled, proxmox.HAIgnored),
+			Absent: types.StringValue(proxmox.HAStarted), Kept: true, Default: settings.NoDefault,
+			Doc: "The requested HA state: `started`; `stopped`; `disabled` (stopped, and not relocated when its node fails); " +
+				"or `ignored` (HA leaves the guest alone). If omitted, HA keeps the guest's current power state, and follows `power` and manual starts and stops. " +
+				"If set, every apply restores it, which also starts a fenced guest.",
+		},
+		{
+			Name: "max_restart", Key: "max_restart", Place: settings.Whole{}, Form: settings.Integer{}, Absent: types.Int64Value(1),
+			Doc: "How many times HA retries a failed start on the same node.",
+		},
+		{
+			Name: "max_relocate", Key: "max_relocate", Place: settings.Whole{}, Form: settings.Integer{}, Absent: types.Int64Value(1),
+			Doc: "On how many other nodes HA tries to start the guest after that.",
+		},
+		{
+			Name: "failback", Key: "failback", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Since: "9.0",
+			Doc: "Whether the guest moves back to the node that its HA rule prefers when that node returns. Requires PVE 9.",
+		},
+		{
+			Name: "comment", Key: "comment", Place: settings.Whole{},
+			Form: settings.Text{Stored: settings.Comment | settings.Latin1, Validators: []validator.String{stringvalidator.LengthAtMost(4096)}},
+			Doc:  "A comment on the replication job.",
+		},
+		{
+			Name: "group", Key: "group", Place: settings.Whole{}, Form: settings.Text{Stored: settings.OneLine},
+			Doc: "The HA group that selects the guest's nodes. PVE 8 only: PVE 9 replaces groups with HA rules, and rejects this.",
+		},
+	},
+}
+
+var replicationGroup = &settings.Group{
+	Name: "replication", Slots: &settings.Slots{Keys: validators.NodeName()},
+	Doc: "Storage replication jobs, by target node, such as `{ pve2 = {} }`. Only ZFS volumes are replicated. Removing a target deletes its replicas. " +
+		"When the guest migrates to a target, PVE reverses the job to replicate to the previous node, which causes no diff.",
+	Settings: []settings.Setting{
+		{
+			Name: "schedule", Key: "schedule", Place: settings.Whole{}, Absent: types.StringValue("*/15"),
+			Form: settings.Text{Stored: settings.OneLine, Formats: []settings.Format{settings.CalendarEvent}, Validators: []validator.String{stringvalidator.LengthBetween(1, 128)}},
+			Doc:  "The replication schedule, as a PVE calendar event such as `*/5` (every five minutes) or `mon..fri 22:00`.",
+		},
+		{
+			Name: "rate_mbps", Key: "rate", Place: settings.Whole{}, Form: settings.Number{Least: 1},
+			Doc: "The bandwidth limit in MB/s. Unlimited by default.",
+		},
+		{
+			Name: "comment", Key: "comment", Place: settings.Whole{},
+			Form: settings.Text{Stored: settings.Comment, Validators: []validator.String{stringvalidator.LengthAtMost(4096)}},
+			Doc:  "A comment on the replication job.",
+		},
+		{
+			Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true),
+			Doc: "Whether the replication job runs.",
+		},
+	},
+}
+
+// hasAround reports whether a document has these settings: a template has none.
+func hasAround(d settings.Document) bool { return d.Types[haGroup.Name] != nil }
+
+// given are the paths that a configuration names.
+func (k *Kind) given(config settings.Document) settings.Applied {
+	given := k.Table.Given(config)
+	if hasAround(config) {
+		maps.Copy(given, around.Given(config))
+	}
+	return given
+}
+
+// replicas are the nodes that a document has the guest copied to.
+func replicas(d settings.Document) []string {
+	return slices.Sorted(maps.Keys(settings.Entries(d.Values[replicationGroup.Name])))
+}
+
+// readAround reads these settings of a guest into its state. What the state does not have is
+// not asked for, unless all is wanted.
+func readAround(ctx context.Context, client *proxmox.Client, state settings.Document, guest proxmox.Guest, all bool) error {
+	r := &settings.Reader{Purpose: settings.Refreshing}
+	if all {
+		r.Purpose = settings.Importing
+	}
+	return errors.Join(readHA(ctx, client, state, guest, r), readReplication(ctx, client, state, guest, r), r.Err())
+}
+
+func readHA(ctx context.Context, client *proxmox.Client, state settings.Document, guest proxmox.Guest, r *settings.Reader) error {
+	held := state.Values[haGroup.Name]
+	if settings.IsNull(held) {
+		if r.Purpose != settings.Importing {
+			return nil
+		}
+		if listed, ok, err := client.View.Guest(ctx, guest.VMID); err != nil || !ok || listed.HAState == "" {
+			return err
+		}
+	}
+	status, err := client.View.HA(ctx)
+	if err != nil {
+		return err
+	}
+	r.Values = status.Services[proxmox.HASID(guest.GuestKind(), guest.VMID)].Settings()
+	state.Values[haGroup.Name] = types.ObjectNull(haGroup.ObjectType().AttrTypes)
+	if r.Values != nil {
+		state.Values[haGroup.Name] = r.Object(haGroup, "", held)
+	}
+	return nil
+}
+
+func readReplication(ctx context.Context, client *proxmox.Client, state settings.Document, guest proxmox.Guest, r *settings.Reader) error {
+	held := state.Values[replicationGroup.Name]
+	if settings.IsNull(held) && r.Purpose != settings.Importing {
+		return nil
+	}
+	jobs, err := client.View.ReplicationJobs(ctx)
+	if err != nil {
+		return err
+	}
+	targets := replicas(state)
+	if r.Purpose == settings.Importing {
+		for _, job := range jobs {
+			targets = append(targets, job.Target)
+		}
+	}
+	found := map[string]attr.Value{}
+	for target, job := range proxmox.ReplicationsTo(jobs, guest, targets) {
+		if job.Removing == "" {
+			r.Values = job.Settings()
+			found[target] = r.Object(replicationGroup, "", settings.Entries(held)[target])
+		}
+	}
+	if len(found) > 0 || r.Purpose != settings.Importing {
+		state.Values[replicationGroup.Name] = replicationGroup.Mapping(found)
+	}
+	return nil
+}

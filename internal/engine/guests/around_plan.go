@@ -1,0 +1,207 @@
+package guests
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// planAround plans HA and replication.
+func (d *Draft) planAround(p settings.Planner, config, state attr.Value) {
+	if hasAround(d.Plan) {
+		d.Plan.Put(p.Object(around, path.Empty(), config, state))
+	}
+}
+
+// haPower is the power that HA is configured to see to; "" where it is not.
+func haPower(d settings.Document) string {
+	switch settings.TextOf(settings.Fields(d.Values[haGroup.Name])["state"]) {
+	case proxmox.HAStarted:
+		return PowerRunning
+	case proxmox.HAStopped, proxmox.HADisabled:
+		return PowerStopped
+	}
+	return ""
+}
+
+// changesAround reports whether the plan changes one of these settings.
+func (d *Draft) changesAround(g *settings.Group) bool {
+	return hasAround(d.Plan) && !settings.IsSame(d.Plan.Values[g.Name], d.State.Values[g.Name])
+}
+
+// haActs reports whether HA starts or stops the guest once it has its new settings.
+func (d *Draft) haActs() bool {
+	want := haPower(d.Plan)
+	return d.State.Exists() && d.changesAround(haGroup) && want != "" && (want == PowerStopped) != (d.State.Text("status") == PowerStopped)
+}
+
+// checkHAPower refuses a power that HA would not let the guest have.
+func (d *Draft) checkHAPower() {
+	power, want := d.Config.Text("power"), haPower(d.Config)
+	if power == "" || want == "" || (power == PowerStopped) == (want == PowerStopped) {
+		return
+	}
+	d.Diags.AddAttributeError(settings.At(haGroup.Name).AtName("state"), "ha.state conflicts with power: HA would keep the guest "+want,
+		fmt.Sprintf("power is %q. Remove ha.state, so that HA follows power.", power))
+}
+
+// haVerbs are what HA does for a power.
+var haVerbs = map[string]string{PowerRunning: "starts", PowerStopped: "stops"}
+
+// tellHA says what HA does once the plan is applied. It acts in rounds of ten seconds.
+func (d *Draft) tellHA() {
+	at, want := settings.At("power"), ""
+	switch {
+	case d.haActs():
+		at, want = settings.At(haGroup.Name).AtName("state"), haPower(d.Plan)
+	case !settings.IsNull(d.State.Values[haGroup.Name]):
+		want = d.Plan.Text("power")
+	}
+	if verb := haVerbs[want]; verb != "" {
+		d.Diags.AddAttributeWarning(at, fmt.Sprintf("The HA manager %s %s %d", verb, d.Kind, d.State.Integer("vmid")),
+			fmt.Sprintf("It is %s. The HA manager acts every ten seconds, and the apply waits for it.", d.State.Text("status")))
+	}
+}
+
+// usesAround are what the token needs for HA and replication.
+func (d *Draft) usesAround() []tfbase.Use {
+	var uses []tfbase.Use
+	if d.changesAround(haGroup) {
+		uses = append(uses, tfbase.Use{Capability: "guest.ha", Action: "configure HA for the " + d.Kind.String()})
+	}
+	if d.changesAround(replicationGroup) {
+		uses = append(uses, tfbase.Use{Capability: "guest.replication", Action: "replicate the " + d.Kind.String()})
+	}
+	return uses
+}
+
+// checkAround checks what the cluster knows of HA and replication.
+func (c *Checker) checkAround(ctx context.Context) {
+	if c.draft.changesAround(haGroup) && !settings.IsNull(c.draft.Config.Values[haGroup.Name]) {
+		c.checkHA(ctx)
+	}
+	if c.draft.changesAround(replicationGroup) {
+		c.checkReplication(ctx)
+	}
+	if len(c.storages) > 0 && (len(replicas(c.draft.Config)) > 0 || c.staysReplicated(ctx)) {
+		c.checkReplicable(ctx)
+	}
+}
+
+// checkHA refuses what the cluster's version has not, and tells of a guest that is under HA
+// already, or that its group moves.
+func (c *Checker) checkHA(ctx context.Context) {
+	d, here := c.draft, settings.At(haGroup.Name)
+	config := settings.Fields(d.Config.Values[haGroup.Name])
+	version, err := c.Client.Cluster.Version(ctx)
+	if err != nil {
+		explain.AddError(d.Diags, "read the cluster's version", err)
+		return
+	}
+	const rules = 9
+	group := settings.TextOf(config["group"])
+	switch hasRules := version.Major >= rules; {
+	case hasRules && group != "":
+		d.Diags.AddAttributeError(here.AtName("group"), fmt.Sprintf("PVE %s has no HA groups", version.Release),
+			"HA rules replace them: use proxmox_ha_rule to bind the guest to the same nodes, and remove group.")
+	case !hasRules && settings.IsKnown(config["failback"]):
+		d.Diags.AddAttributeError(here.AtName("failback"), fmt.Sprintf("PVE %s does not support %s", version.Release, here.AtName("failback")),
+			"It requires PVE 9. Remove it here, and set nofailback on the HA group instead.")
+	case group != "":
+		c.checkGroup(ctx, group)
+	}
+	if d.Creates() || !settings.IsNull(d.State.Values[haGroup.Name]) {
+		return
+	}
+	if listed, ok, err := c.Client.View.Guest(ctx, d.State.Integer("vmid")); err == nil && ok && listed.HAState != "" {
+		d.Diags.AddAttributeWarning(here, fmt.Sprintf("HA manages %s %d already", d.Kind, d.State.Integer("vmid")),
+			"Its HA resource was created outside this configuration. This apply takes it over: configured settings are written, and the others stay as they are.")
+	}
+}
+
+// checkGroup refuses an HA group that there is not, and says where it moves the guest to.
+func (c *Checker) checkGroup(ctx context.Context, name string) {
+	d, here := c.draft, settings.At(haGroup.Name).AtName("group")
+	groups, err := c.Client.HA.Groups(ctx)
+	if err != nil {
+		explain.AddAttributeError(d.Diags, here, "list the HA groups", err)
+		return
+	}
+	i := slices.IndexFunc(groups, func(g proxmox.HAGroup) bool { return g.Name == name })
+	if i < 0 && c.Client.View.Expects("HA group", name, "") {
+		return
+	}
+	if i < 0 {
+		d.Diags.AddAttributeError(here, fmt.Sprintf("There is no HA group %q", name), "Create it first, or name another.")
+		return
+	}
+	if nodes := groups[i].Preferred(); c.Node != "" && !slices.Contains(nodes, c.Node) {
+		d.Diags.AddAttributeWarning(here, fmt.Sprintf("The HA manager moves the %s to %s", d.Kind, strings.Join(nodes, " or ")),
+			fmt.Sprintf("The group %s prefers that to %s. List these nodes in allowed_nodes, or the next apply migrates the guest back.", name, c.Node))
+	}
+}
+
+// checkReplication refuses nodes that the guest cannot be copied to, and storages that PVE
+// copies nothing of.
+func (c *Checker) checkReplication(ctx context.Context) {
+	d, here := c.draft, settings.At(replicationGroup.Name)
+	held := settings.Entries(d.State.Values[replicationGroup.Name])
+	jobs, err := c.Client.View.ReplicationJobs(ctx)
+	if err != nil {
+		explain.AddAttributeError(d.Diags, here, "list the replication jobs", err)
+		return
+	}
+	targets := replicas(d.Config)
+	there := proxmox.ReplicationsTo(jobs, proxmox.Guest{VMID: d.State.Integer("vmid"), Node: c.Node}, targets)
+	for _, target := range targets {
+		at := here.AtMapKey(target)
+		if held[target] != nil || !tfbase.CheckNode(ctx, c.Client, target, at, d.Diags) {
+			continue
+		}
+		if job, exists := there[target]; exists && d.State.Exists() {
+			d.Diags.AddAttributeWarning(at, fmt.Sprintf("%s %d is replicated to %s already", d.Kind.title(), d.State.Integer("vmid"), target),
+				fmt.Sprintf("The job %s was created outside this configuration. This apply takes it over: configured settings are written, and the others stay as they are.", job.ID))
+		} else if target == c.Node {
+			d.Diags.AddAttributeError(at, fmt.Sprintf("Cannot replicate the %s to its own node, %s", d.Kind, target), "Choose another node as the replication target.")
+		}
+	}
+}
+
+// knowsStorages reports whether the storages are those of all volumes of a new guest: those
+// of a clone that names no storage are its source's.
+func (c *Checker) knowsStorages() bool {
+	for _, at := range c.storages {
+		if at.Equal(settings.At("storage")) || at.Equal(settings.At("root_volume")) {
+			return true
+		}
+	}
+	return false
+}
+
+// leavesOut reports whether the volume whose storage is named at a path is not replicated.
+func (c *Checker) leavesOut(at path.Path) bool {
+	value := c.draft.Config.Object()
+	for _, step := range at.Steps() {
+		switch step := step.(type) {
+		case path.PathStepAttributeName:
+			fields := settings.Fields(value)
+			if replicate := fields["replicate"]; settings.IsKnown(replicate) && !settings.IsTrue(replicate) {
+				return true
+			}
+			value = fields[string(step)]
+		case path.PathStepElementKeyString:
+			value = settings.Entries(value)[string(step)]
+		}
+	}
+	replicate := settings.Fields(value)["replicate"]
+	return settings.IsKnown(replicate) && !settings.IsTrue(replicate)
+}

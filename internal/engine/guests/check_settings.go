@@ -1,0 +1,147 @@
+package guests
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase/validators"
+)
+
+// EachChange visits the configured settings that are known and differ from what the
+// guest has, or what a new one inherits.
+func (d *Draft) EachChange(visit settings.Visitor) {
+	d.Kind.Table.EachIn(path.Empty(), d.Config.Object(), d.Plan.Object(), d.had(), func(s *settings.Setting, at path.Path, planned, held attr.Value) {
+		if changes(s, planned, held) {
+			visit(s, at, planned, held)
+		}
+	})
+}
+
+// changes reports whether a setting is known to become another one.
+func changes(s *settings.Setting, planned, held attr.Value) bool {
+	return settings.IsKnown(planned) && (!settings.IsKnown(held) || !s.Form.Same(planned, held))
+}
+
+// had are the settings that the guest has, as far as they are known.
+func (d *Draft) had() attr.Value {
+	if d.Has != nil {
+		return d.Has
+	}
+	return d.State.Object()
+}
+
+// eachWritten is [Draft.EachChange] without defaults that hold already, which are not
+// written where PVE could refuse them.
+func (d *Draft) eachWritten(visit settings.Visitor) {
+	d.EachChange(func(s *settings.Setting, at path.Path, planned, held attr.Value) {
+		if !settings.IsNull(held) || !s.IsAbsent(planned) {
+			visit(s, at, planned, held)
+		}
+	})
+}
+
+// eachRemoval visits the settings in state that the update takes away: they, or
+// the slot that they are in, were applied and are no longer configured.
+func (d *Draft) eachRemoval(visit settings.Visitor) {
+	configured := settings.Applied{}
+	d.Kind.Table.Walk(path.Empty(), d.Config.Object(), func(at path.Path) { configured[at.String()] = true })
+	removed := func(at path.Path) bool {
+		whole, _ := at.Steps()[0].(path.PathStepAttributeName)
+		value := d.Config.Values[string(whole)]
+		return d.Applied.Has(at) && !configured.Has(at) && (value == nil || !value.IsUnknown())
+	}
+	d.Kind.Table.EachIn(path.Empty(), d.State.Object(), d.Plan.Object(), d.State.Object(), func(s *settings.Setting, at path.Path, planned, held attr.Value) {
+		holder := at.ParentPath()
+		step, _ := holder.Steps().LastStep()
+		_, inSlot := step.(path.PathStepElementKeyString)
+		if removed(at) || inSlot && removed(holder) {
+			visit(s, at, planned, held)
+		}
+	})
+}
+
+// CheckTexts refuses what would not stay in its place of the guest's configuration.
+func (d *Draft) CheckTexts() {
+	d.Kind.Table.CheckTexts(d.Config, d.State, d.Diags)
+	if hasAround(d.Config) {
+		around.CheckTexts(d.Config, d.State, d.Diags)
+	}
+}
+
+// CheckSwapped tells of new, empty volumes beside others that go: a volume does not
+// follow its settings to another slot. Where one would be destroyed that looks just
+// like a new one, it is refused. name holds the devices, fresh are the slots of new
+// volumes, and again is how a volume is configured that there is.
+func (d *Draft) CheckSwapped(name string, fresh []string, again string) {
+	removed := Removed(name, d.Applied, d.Config)
+	if d.Creates() || d.Rebuilds || len(d.Replaces) > 0 || len(fresh) == 0 || len(removed) == 0 {
+		return
+	}
+	held, configured := settings.Entries(d.State.Values[name]), settings.Entries(d.Config.Values[name])
+	var goes []string
+	for _, slot := range removed {
+		volume, _, _ := strings.Cut(d.Device(slot), ",")
+		if !DestroysOnRemoval(held[slot]) {
+			goes = append(goes, fmt.Sprintf("%s (%s) is detached and keeps its data", slot, volume))
+			continue
+		}
+		goes = append(goes, fmt.Sprintf("%s (%s) is destroyed", slot, volume))
+		for _, other := range fresh {
+			if !looksLike(configured[other], held[slot]) {
+				continue
+			}
+			d.Diags.AddAttributeError(settings.At(name).AtMapKey(other), fmt.Sprintf("%s would be a new volume, and %s destroyed", other, slot),
+				`They have the same settings, but changing the slot does not move a volume. To keep the data, apply on_removal = "detach" in the old slot first. `+
+					"To discard it, remove the old slot in a separate apply.")
+			return
+		}
+	}
+	slices.Sort(fresh)
+	d.Diags.AddAttributeWarning(settings.At(name).AtMapKey(fresh[0]), strings.Join(fresh, ", ")+" will be new and empty",
+		fmt.Sprintf("Changing the slot does not move a volume: %s. To reuse a detached volume, first apply without the new slot, then name the volume in it: %s.",
+			strings.Join(goes, ", "), again))
+}
+
+// looksLike reports whether all that is configured of a device is what another one has.
+func looksLike(configured, held attr.Value) bool {
+	has := settings.Fields(held)
+	for name, value := range settings.Fields(configured) {
+		if !settings.IsNull(value) && !value.Equal(has[name]) {
+			return false
+		}
+	}
+	return true
+}
+
+// CheckDescription refuses a description that leaves no room for the marker;
+// source is the word that it has while the guest is made.
+func (d *Draft) CheckDescription(source string) {
+	description := d.Config.Values["description"]
+	if !settings.IsKnown(description) {
+		return
+	}
+	longest := codec.Marker{UID: codec.NewUID(), VMID: validators.MaxVMID, Creating: true, Source: source, Rests: true}
+	if _, err := codec.JoinDescription(settings.TextOf(description), longest); err != nil {
+		d.Diags.AddAttributeError(settings.At("description"), "Invalid description", err.Error())
+	}
+}
+
+// CheckAddress wants address, gateway and method of an interface to agree.
+func (d *Draft) CheckAddress(at path.Path, config attr.Value) {
+	attributes := settings.Fields(config)
+	address, gateway, method := attributes["address"], attributes["gateway"], settings.TextOf(attributes["method"])
+	switch {
+	case method != "" && method != settings.MethodStatic && !settings.IsNull(address):
+		d.Diags.AddAttributeError(at.AtName("method"), "A configured address requires the static method", "method is "+method+", which does not allow address. Remove one of them.")
+	case method == settings.MethodStatic && settings.IsNull(address):
+		d.Diags.AddAttributeError(at.AtName("address"), "The static method requires an address", "method is "+settings.MethodStatic+": set address, with its prefix length.")
+	case !settings.IsNull(gateway) && settings.IsNull(address):
+		d.Diags.AddAttributeError(at.AtName("gateway"), "A gateway needs an address", "PVE accepts a gateway only with a static address. Set address, or remove gateway.")
+	}
+}

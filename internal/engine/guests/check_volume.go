@@ -1,0 +1,131 @@
+package guests
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// RejectForeign rejects an action, such as "grow", on the volume in a slot if another guest owns
+// it, and reports whether it did.
+func (d *Draft) RejectForeign(at path.Path, slot, action string) bool {
+	vmid, volid := d.State.Integer("vmid"), codec.VolumeIn(d.Device(slot))
+	if !codec.IsForeign(volid, vmid) {
+		return false
+	}
+	d.Diags.AddAttributeError(at, fmt.Sprintf("Cannot %s %s of %s %d: the volume belongs to another guest", action, slot, d.Kind, vmid),
+		fmt.Sprintf("%s belongs to VMID %d. Change it through that guest, or reassign it to this one in Proxmox VE (Reassign Owner). "+
+			"To leave it as it is, remove this attribute.", volid, codec.VolumeOwner(volid)))
+	return true
+}
+
+// RejectSnapshotted rejects moves of volumes that a snapshot refers to: Proxmox VE cannot delete
+// the source then. moves has the attribute that asks for each, by slot.
+func (c *Checker) RejectSnapshotted(ctx context.Context, moves map[string]path.Path) {
+	d := c.draft
+	if len(moves) == 0 {
+		return
+	}
+	vmid := d.State.Integer("vmid")
+	snapshots, err := c.Client.Guests(d.Kind.Kind).SnapshotsByVolume(ctx, d.State.Text("node"), vmid)
+	explain.AddError(d.Diags, "list the snapshots of "+d.Kind.Describe(d.State), err)
+	for _, slot := range slices.Sorted(maps.Keys(moves)) {
+		if names := snapshots[codec.VolumeIn(d.Device(slot))]; len(names) > 0 {
+			d.Diags.AddAttributeError(moves[slot], fmt.Sprintf("Cannot move %s of %s %d: a snapshot refers to the volume", slot, d.Kind, vmid),
+				fmt.Sprintf("Proxmox VE does not move snapshots to another storage or format. Delete these first, in an apply of their own: %s.", strings.Join(names, ", ")))
+		}
+	}
+}
+
+// ReplicationTargets are the nodes that the guest's replication jobs copy to, whoever created
+// them.
+func (c *Checker) ReplicationTargets(ctx context.Context) ([]string, error) {
+	jobs, err := c.Client.View.ReplicationJobs(ctx)
+	var targets []string
+	for _, job := range jobs {
+		if int(job.Guest) == c.draft.State.Integer("vmid") {
+			targets = append(targets, job.Target)
+		}
+	}
+	return targets, err
+}
+
+// staysReplicated reports whether an existing guest is replicated after the apply: by its own
+// replication, or by a job that is configured elsewhere.
+func (c *Checker) staysReplicated(ctx context.Context) bool {
+	d := c.draft
+	if !hasAround(d.Plan) || d.Creates() {
+		return false
+	}
+	if len(replicas(d.Plan)) > 0 {
+		return true
+	}
+	targets, err := c.ReplicationTargets(ctx)
+	return err == nil && len(targets) > len(replicas(d.State))
+}
+
+// checkReplicable rejects storages of new and moved volumes that Proxmox VE cannot replicate: one
+// such volume fails the whole job.
+func (c *Checker) checkReplicable(ctx context.Context) {
+	d := c.draft
+	if c.Node == "" || len(c.storages) == 0 {
+		return
+	}
+	storages, err := c.Client.View.Storages(ctx, c.Node)
+	if err != nil {
+		return // The check of the storages reports it.
+	}
+	shared := 0
+	for _, storage := range storages {
+		at, used := c.storages[storage.Storage]
+		switch {
+		case !used || storage.Type == proxmox.ZFS:
+		case bool(storage.Shared) && d.Creates():
+			shared++
+		case c.leavesOut(at):
+		case bool(storage.Shared):
+			d.Diags.AddAttributeWarning(at, "Volumes on a shared storage are not replicated",
+				fmt.Sprintf("Replication of %s skips its volumes on %s, which all nodes can reach.", d.Kind.Describe(d.State), storage.Storage))
+		default:
+			d.Diags.AddAttributeError(at, fmt.Sprintf("Volumes on %s cannot be replicated", storage.Storage),
+				fmt.Sprintf("Proxmox VE replicates only volumes on ZFS, and %s is %s: the whole replication job would fail. "+
+					"Choose another storage, or set replicate = false for the volume.", storage.Storage, storage.Type))
+		}
+	}
+	if d.Creates() && shared == len(c.storages) && c.knowsStorages() {
+		d.Diags.AddAttributeError(settings.At(replicationGroup.Name), "Cannot replicate the guest: there is nothing to replicate",
+			"All its volumes are on shared storage, which HA can reach from every node. Remove replication.")
+	}
+}
+
+// checkRestored stops a restored guest before its first start if it refers to a volume of another
+// guest. Proxmox VE leaves the original's volume in a drive whose options contain a space.
+func (a *Apply) checkRestored(config *proxmox.GuestConfig) error {
+	if !a.First || !IsRestored(a.Plan) || a.State.Text("status") == PowerRunning {
+		return nil
+	}
+	for _, slot := range config.ForeignSlots() {
+		volid := config.Volumes()[slot]
+		configured := func(g *settings.Group) bool {
+			return volumeOf(settings.Entries(a.Config.Values[g.Name])[slot]) == volid
+		}
+		if !slices.ContainsFunc(a.Kind.Table.Groups, configured) {
+			return fmt.Errorf("the restored %s was not started, because %s still refers to %s of guest %d. "+
+				"In Proxmox VE, detach it and attach the restored data, which is an unused disk", a.Kind, slot, volid, codec.VolumeOwner(volid))
+		}
+	}
+	return nil
+}
+
+// volumeOf is the existing volume that a device is configured with, "" for none.
+func volumeOf(device attr.Value) string { return settings.TextOf(settings.Fields(device)["volume"]) }

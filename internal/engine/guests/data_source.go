@@ -1,0 +1,173 @@
+package guests
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/datasourcevalidator"
+	"github.com/hashicorp/terraform-plugin-framework/datasource"
+	"github.com/hashicorp/terraform-plugin-framework/datasource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/computed"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/validators"
+)
+
+// DataSource tells everything about one guest, whoever made it: what a resource's state
+// leaves out, since it is inherited, is here.
+type DataSource struct {
+	tfbase.DataSourceBase
+	kind *Kind
+	// table are the settings of the kind's that PVE has.
+	table *settings.Group
+}
+
+var _ datasource.DataSourceWithConfigValidators = (*DataSource)(nil)
+
+// NewDataSource returns the data source of a kind.
+func NewDataSource(k *Kind) *DataSource {
+	return &DataSource{tfbase.DataSourceBase{Name: strings.ToLower(k.String())}, k, k.Table.Effective()}
+}
+
+// Schema describes the data source: the settings of the resource's table, and what is
+// found out.
+func (d *DataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
+	attributes := map[string]schema.Attribute{}
+	for _, table := range []*settings.Group{d.table, around.Effective()} {
+		for name, attribute := range table.ComputedAttributes() {
+			attributes[name] = attribute
+		}
+	}
+	for name, attribute := range Attributes(Words{}) {
+		if slices.Contains([]string{"addresses", "ipv4_address", "ipv6_address", "reboot_required"}, name) {
+			attributes[name] = attribute
+		}
+	}
+	title := d.kind.title()
+	maps.Copy(attributes, map[string]schema.Attribute{
+		"vmid": schema.Int64Attribute{
+			Optional: true, Computed: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: "The guest's VMID.",
+		},
+		"uid": schema.StringAttribute{
+			Optional: true, Computed: true,
+			MarkdownDescription: "The random id in the marker of a guest that this provider created; null for other guests. " +
+				"A lookup by `uid` requires the provider's `vmid_range`, and costs one API call per guest in it.",
+		},
+		d.kind.NameAttribute: schema.StringAttribute{
+			Optional: true, Computed: true, MarkdownDescription: "The guest's name. If several guests have it, set `vmid` or `uid`.",
+		},
+		"node":            computed.String("The node that the guest is on."),
+		"pool":            computed.String("The guest's pool; null if it is in none."),
+		"status":          computed.String("`running` or `stopped`. During a backup it is the state that the guest has afterwards."),
+		"addresses_stale": computed.Bool("Whether the guest did not report its addresses, so that `addresses` contains only the configured ones, if any."),
+		"devices":         computed.StringMap("All volumes, drives and network devices by slot, in PVE's configuration syntax."),
+	})
+	resp.Schema = schema.Schema{
+		MarkdownDescription: fmt.Sprintf("Reads one %[1]s, managed or not, by `vmid`, `uid` or `%[2]s`.\n\nIt returns all settings of `proxmox_%[3]s`. "+
+			"The resource's state contains only what is configured; use this data source for values that were inherited from a template or set by hand.", title, d.kind.NameAttribute, strings.ToLower(d.kind.String())),
+		Attributes: attributes,
+	}
+}
+
+// ConfigValidators want one way to find the guest.
+func (d *DataSource) ConfigValidators(context.Context) []datasource.ConfigValidator {
+	return []datasource.ConfigValidator{
+		datasourcevalidator.ExactlyOneOf(path.MatchRoot("vmid"), path.MatchRoot("uid"), path.MatchRoot(d.kind.NameAttribute)),
+	}
+}
+
+// Read finds the guest and reads it.
+func (d *DataSource) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
+	state := settings.Load(ctx, req.Config, &resp.Diagnostics)
+	client := d.Client(&resp.Diagnostics)
+	if resp.Diagnostics.HasError() {
+		return
+	}
+	ctx, cancel := d.WithReadTimeout(ctx)
+	defer cancel()
+
+	listed, err := d.find(ctx, client, state)
+	if err != nil {
+		explain.AddError(&resp.Diagnostics, "find the "+d.kind.String(), err)
+		return
+	}
+	config, err := client.Pending(ctx, d.kind.Kind, listed.Node, listed.VMID)
+	if err != nil {
+		explain.AddError(&resp.Diagnostics, fmt.Sprintf("read %s %d", d.kind, listed.VMID), err)
+		return
+	}
+	status, err := client.Status(ctx, d.kind.Kind, listed.Node, listed.VMID)
+	if err != nil {
+		explain.AddError(&resp.Diagnostics, fmt.Sprintf("read the status of %s %d", d.kind, listed.VMID), err)
+		return
+	}
+	state.Values = state.Nulls()
+	r := &settings.Reader{Values: Wanted(config), Purpose: settings.Importing}
+	state.Put(r.Object(d.table, "", nil))
+	guest := proxmox.Guest{Kind: d.kind.Kind, VMID: listed.VMID, Node: listed.Node}
+	explain.AddWarning(&resp.Diagnostics, fmt.Sprintf("read all settings of %s %d", d.kind, listed.VMID), errors.Join(r.Err(), readAround(ctx, client, state, guest, true)))
+	d.kind.report(state, config, false)
+	d.kind.reportAddresses(state, config, d.kind.Addresses(ctx, client, config, state, status.IsUp()), nil, false)
+	state.Values["vmid"], state.Values["node"] = types.Int64Value(int64(listed.VMID)), types.StringValue(listed.Node)
+	state.Values["status"] = types.StringValue(client.OwnPower(ctx, config, status, ""))
+	if listed.Pool != "" {
+		state.Values["pool"] = types.StringValue(listed.Pool)
+	}
+	if marker, marked := config.Marker(); marked {
+		state.Values["uid"] = types.StringValue(marker.UID)
+	}
+	state.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
+}
+
+// nameOf is a guest's name as its node has it, or else as the cluster lists it.
+func nameOf(ctx context.Context, client *proxmox.Client, guest proxmox.Resource) string {
+	if current, err := client.View.Current(ctx, guest); err == nil && current.Name != "" {
+		return current.Name
+	}
+	return guest.Name
+}
+
+// find finds the guest that is asked for in the cluster's list.
+func (d *DataSource) find(ctx context.Context, client *proxmox.Client, asked settings.Document) (proxmox.Resource, error) {
+	vmid, name := asked.Integer("vmid"), asked.Text(d.kind.NameAttribute)
+	if uid := asked.Text("uid"); uid != "" {
+		found, err := client.FindByUID(ctx, d.kind.Kind, uid)
+		if err != nil {
+			return proxmox.Resource{}, err
+		}
+		if len(found) != 1 {
+			return proxmox.Resource{}, fmt.Errorf("%d %ss in the provider's vmid_range have the uid %s", len(found), d.kind, uid)
+		}
+		vmid = found[0].VMID
+	}
+	all, err := client.View.Guests(ctx)
+	if err != nil {
+		return proxmox.Resource{}, err
+	}
+	found := slices.DeleteFunc(slices.Clone(all), func(each proxmox.Resource) bool {
+		return each.Type != string(d.kind.Kind) || vmid != 0 && each.VMID != vmid || vmid == 0 && nameOf(ctx, client, each) != name
+	})
+	switch {
+	case len(found) == 1:
+		return found[0], nil
+	case len(found) > 1:
+		var ids []string
+		for _, each := range found {
+			ids = append(ids, fmt.Sprintf("%d on %s", each.VMID, each.Node))
+		}
+		return proxmox.Resource{}, fmt.Errorf("%d %ss have the name %q: %s. Set vmid", len(found), d.kind, name, strings.Join(ids, ", "))
+	case vmid != 0:
+		return proxmox.Resource{}, fmt.Errorf("the token sees no %s %d in the cluster: there is none, or it lacks VM.Audit on it", d.kind, vmid)
+	}
+	return proxmox.Resource{}, fmt.Errorf("the token sees no %s named %q in the cluster: there is none, or it lacks VM.Audit on it", d.kind, name)
+}

@@ -1,0 +1,87 @@
+package guests
+
+import (
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+)
+
+// The attributes in this file repeat "addresses" in the form that older configurations read.
+// Only their descriptions deprecate them: the schema's flag makes Terraform 1.15 warn of every
+// output that holds a whole guest.
+
+// macAddresses is the attribute that maps slots to MAC addresses.
+const macAddresses = "mac_addresses"
+
+// Deprecated begins the description of a deprecated attribute.
+func Deprecated(instead string) string { return "**Deprecated**: use " + instead + " instead. " }
+
+// families are the IP versions, as the attributes of "addresses" name them.
+var families = []string{"ipv4", "ipv6"}
+
+// DeprecatedAddresses is the setting of a network device that lists its addresses of a family,
+// "ipv4" or "ipv6".
+func DeprecatedAddresses(family string) settings.Setting {
+	return settings.Setting{
+		Name: family + "_addresses", Source: settings.Reported, Form: settings.TextList{Spelling: settings.BlankList},
+		Doc: Deprecated("`addresses[slot]."+family+"`") + "The same addresses, sorted as text.",
+	}
+}
+
+// planDeprecated makes the attributes known after apply where "addresses" is.
+func (d *Draft) planDeprecated() {
+	addresses := settings.Entries(d.Plan.Values["addresses"])
+	isOpen := func(slot, name string) bool {
+		value := settings.Fields(addresses[slot])[name]
+		return d.Plan.Values["addresses"].IsUnknown() || value != nil && value.IsUnknown()
+	}
+	if slices.ContainsFunc(append(SortedSlots(addresses), ""), func(slot string) bool { return isOpen(slot, "mac") }) {
+		d.Plan.SetUnknown(macAddresses)
+	}
+	d.Kind.mapNetwork(d.Plan, d.Config.Values["network"], func(slot, family string, planned attr.Value) attr.Value {
+		if isOpen(slot, family) {
+			return types.ListUnknown(types.StringType)
+		}
+		return planned
+	})
+}
+
+// reportDeprecated copies "addresses" into the attributes of a state. After an apply, planned is
+// the plan of "network", and what it knew stays; a refresh passes nil.
+func (k *Kind) reportDeprecated(state settings.Document, planned attr.Value) {
+	settle := planned != nil
+	if !settle || state.Values[macAddresses].IsUnknown() {
+		macs := map[string]attr.Value{}
+		for slot, mac := range MACs(state) {
+			macs[slot] = types.StringValue(mac)
+		}
+		state.Values[macAddresses] = types.MapValueMust(types.StringType, macs)
+	}
+	addresses := settings.Entries(state.Values["addresses"])
+	k.mapNetwork(state, nil, func(slot, family string, held attr.Value) attr.Value {
+		if settle && !held.IsUnknown() && (settings.IsKnown(held) || settings.IsKnown(planned)) {
+			return held
+		}
+		sorted := slices.Sorted(slices.Values(settings.ItemsOf(settings.Fields(addresses[slot])[family])))
+		return types.ListValueMust(types.StringType, settings.Texts(sorted))
+	})
+}
+
+// mapNetwork changes the lists of addresses in a document's network devices.
+func (k *Kind) mapNetwork(d settings.Document, config attr.Value, change func(slot, family string, list attr.Value) attr.Value) {
+	d.Values["network"] = k.Network.MapSlots(config, d.Values["network"], func(slot string, device attr.Value) attr.Value {
+		fields := settings.Fields(device)
+		if fields == nil {
+			return device
+		}
+		for _, family := range families {
+			if list, exists := fields[family+"_addresses"]; exists {
+				fields[family+"_addresses"] = change(slot, family, list)
+			}
+		}
+		return k.Network.Object(fields)
+	})
+}

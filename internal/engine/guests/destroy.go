@@ -1,0 +1,246 @@
+package guests
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// Deletion is the deletion of one guest.
+type Deletion struct {
+	Client *proxmox.Client
+	Diags  *diag.Diagnostics
+	State  settings.Document
+
+	kind    *Kind
+	private tfbase.PrivateReader
+}
+
+// BeginDelete begins with the guest's state, within the resource's timeout: call cancel
+// when the deletion has ended. That is nil after an error.
+func (r *Resource) BeginDelete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) (context.Context, *Deletion, context.CancelFunc) {
+	diags := &resp.Diagnostics
+	d := &Deletion{State: settings.Load(ctx, req.State, diags), Client: r.Client(diags), Diags: diags, kind: r.Kind, private: req.Private}
+	if d.Client == nil {
+		return ctx, nil, func() {}
+	}
+	r.Data.NoteReplaced(d.State.Integer("vmid"))
+	ctx, cancel := tfbase.Bounded(ctx, d.State.Timeouts().Delete, r.Data.Timeouts.Delete, diags)
+	if diags.HasError() {
+		return ctx, nil, cancel
+	}
+	return ctx, d, cancel
+}
+
+// Destroy destroys the guest, and reports whether it is gone. It succeeds where the guest
+// is gone already.
+func (d *Deletion) Destroy(ctx context.Context) bool {
+	k, state, private, diags := d.kind, d.State, d.private, d.Diags
+	_, known := appliedIn(ctx, state, private, diags)
+	guest := k.GuestOf(ctx, state, private, diags)
+	options := lifecycle.DestroyOptions{
+		Progress: progress(ctx), Task: loadTask(ctx, private, diags), Purge: onDestroy(state, "purge"), DestroyUnreferencedDisks: onDestroy(state, "unreferenced_disks"),
+		// The disks are looked at once more, right before it.
+		Check: func(config *proxmox.GuestConfig) error {
+			if marker, _ := config.Marker(); marker.Source == lifecycle.Reopened {
+				return k.CheckUnknown(state, Everything(config), known)
+			}
+			return k.checkVolumes(state, Everything(config), known)
+		},
+	}
+	options.ShutdownTimeout, options.ForceStop = Stopping(state)
+	options.HA, options.Replicas = !settings.IsNull(state.Values[haGroup.Name]), replicas(state)
+	destroyed, err := lifecycle.Destroy(ctx, d.Client, guest, options)
+	if err != nil {
+		explain.AddError(diags, "destroy "+k.Describe(state), err)
+		return false
+	}
+	if destroyed.Stranger != nil {
+		diags.AddWarning(k.Describe(state)+" was already deleted", destroyed.Stranger.Error())
+	}
+	warn(diags, k.Describe(state)+" was destroyed with warnings", destroyed.Warnings)
+	return true
+}
+
+// planDestroy refuses a destruction or a replacement that would be refused when it is
+// applied, by name.
+func (r *Resource) planDestroy(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	diags := &resp.Diagnostics
+	state := settings.Load(ctx, req.State, diags)
+	_, known := appliedIn(ctx, state, req.Private, diags)
+	if diags.HasError() || !state.Exists() || state.Text("status") == StatusGone {
+		return
+	}
+	var client *proxmox.Client
+	if r.Ready() {
+		client = r.Client(diags)
+		if !r.Data.RequireQuorum(ctx, diags) {
+			return
+		}
+	}
+	values := map[string]string{}
+	for slot, device := range settings.Entries(state.Values["devices"]) {
+		values[slot] = settings.TextOf(device)
+	}
+	summary := "Cannot destroy " + r.Kind.Describe(state) + ": "
+	if err := r.Kind.checkVolumes(state, values, known); err != nil {
+		diags.AddError(summary+"it has disks that are not configured", fmt.Sprintf("The %s is kept because %s.", r.Kind, err))
+	}
+	if r.Kind.isProtected(client, state) {
+		diags.AddError(summary+"it is protected", "Set protection = false and apply that first.")
+	}
+	if client != nil {
+		r.NoteDestroyed("guest", strconv.Itoa(state.Integer("vmid")))
+		r.warnDestroyed(ctx, state, req, diags)
+	}
+	if client == nil || onDestroy(state, "purge") {
+		return
+	}
+	if reason := managedBy(ctx, client, state); reason != "" {
+		diags.AddError(summary+"it is under HA or replicated", reason+" That is not configured here. Nothing was stopped or destroyed. "+
+			"Remove it in Proxmox VE first, or set on_destroy = { purge = true } and apply that first.")
+	}
+}
+
+// isProtected reports whether PVE would refuse to destroy the guest, as far as that is
+// known without a call.
+func (k *Kind) isProtected(client *proxmox.Client, state settings.Document) bool {
+	if client != nil {
+		if config, seen := client.View.Seen(k.Kind, state.Text("node"), state.Integer("vmid")); seen {
+			return config.Get("protection") == "1"
+		}
+	}
+	return settings.IsTrue(state.Values["protection"])
+}
+
+// onDestroy reports whether an option of that group is set.
+func onDestroy(state settings.Document, option string) bool {
+	return settings.IsTrue(settings.Fields(state.Values["on_destroy"])[option])
+}
+
+// checkVolumes refuses to destroy volumes that nobody here knows of. What a half-made
+// guest has was put there by its own creation.
+func (k *Kind) checkVolumes(state settings.Document, values map[string]string, known []string) error {
+	if !state.Provisioned() {
+		return nil
+	}
+	return k.CheckUnknown(state, values, known)
+}
+
+// CheckUnknown refuses to destroy volumes of a guest, among its configuration's
+// values, that are at none of the known slots, unless on_destroy lets them go.
+func (k *Kind) CheckUnknown(d settings.Document, values map[string]string, known []string) error {
+	if settings.TextOf(settings.Fields(d.Values["on_destroy"])["unknown_disks"]) == unknownDestroy {
+		return nil
+	}
+	if disks := k.unknownDisks(d.Integer("vmid"), values, known); len(disks) > 0 {
+		return &UnknownDisksError{Kind: k.Kind, Disks: disks}
+	}
+	return nil
+}
+
+// unknownDisks are the volumes that neither the template nor the configuration
+// put there, as PVE writes them. Detached ones are never known. What the guest does not own
+// survives it, and is left out: another guest's volume, and a device of the node.
+func (k *Kind) unknownDisks(vmid int, values map[string]string, known []string) []string {
+	var unknown []string
+	for _, slot := range k.volumeSlots(values) {
+		volid := codec.VolumeIn(values[slot])
+		survives := volid == "" || codec.IsForeign(volid, vmid)
+		if !survives && !lifecycle.IsStaged(values[slot]) && (isDetached(slot) || !slices.Contains(known, slot)) {
+			unknown = append(unknown, slot+"="+values[slot])
+		}
+	}
+	return unknown
+}
+
+func isDetached(slot string) bool { return proxmox.UnusedSlots.Has(slot) }
+
+// volumeSlots are the slots that hold a volume which goes with the guest, sorted.
+func (k *Kind) volumeSlots(values map[string]string) []string {
+	var slots []string
+	for key, value := range values {
+		if k.isVolume(key, value) {
+			slots = append(slots, key)
+		}
+	}
+	slices.Sort(slots)
+	return slots
+}
+
+// Attached are the same without the volumes that were detached.
+func (k *Kind) Attached(values map[string]string) []string {
+	return slices.DeleteFunc(k.volumeSlots(values), isDetached)
+}
+
+// UnknownDisksError is a guest that is not destroyed for its volumes.
+type UnknownDisksError struct {
+	Kind proxmox.Kind
+	// Disks are as PVE writes them, with their slots.
+	Disks []string
+}
+
+func (e *UnknownDisksError) Error() string {
+	var reasons []string
+	for _, group := range []struct {
+		detached bool
+		what     string
+	}{
+		{true, "volumes that were detached, by a change of the configuration or by hand, and that it still owns"},
+		{false, "disks that come from neither the template nor the configuration"},
+	} {
+		disks := slices.DeleteFunc(slices.Clone(e.Disks), func(disk string) bool {
+			slot, _, _ := strings.Cut(disk, "=")
+			return isDetached(slot) != group.detached
+		})
+		if len(disks) > 0 {
+			reasons = append(reasons, "it has "+group.what+": "+strings.Join(disks, "; "))
+		}
+	}
+	return strings.Join(reasons, "; and ") + fmt.Sprintf(". Nothing was stopped or destroyed. "+
+		`To delete them with the %[1]s, set on_destroy = { unknown_disks = "destroy" } and apply that first. `+
+		"To keep one, reassign it to another %[1]s in Proxmox VE (Reassign Owner); detaching it is not enough", e.Kind)
+}
+
+// Everything is what a configuration names, in force or waiting for that.
+func Everything(config *proxmox.GuestConfig) map[string]string {
+	values := maps.Clone(config.Pending)
+	if values == nil {
+		values = map[string]string{}
+	}
+	maps.Copy(values, config.Current)
+	return values
+}
+
+// managedBy says what in the cluster stands on a guest beside its own HA and replication;
+// what cannot be asked is left to PVE, which refuses as well.
+func managedBy(ctx context.Context, client *proxmox.Client, state settings.Document) string {
+	var reasons []string
+	guest := proxmox.Guest{VMID: state.Integer("vmid"), Node: state.Text("node")}
+	listed, ok, err := client.View.Guest(ctx, guest.VMID)
+	if err == nil && ok && listed.HAState != "" && settings.IsNull(state.Values[haGroup.Name]) {
+		reasons = append(reasons, fmt.Sprintf("The HA manager manages it (%s).", listed.HAState))
+	}
+	jobs, err := client.View.ReplicationJobs(ctx)
+	own := proxmox.ReplicationsTo(jobs, guest, replicas(state))
+	for _, job := range jobs {
+		isOwn := slices.ContainsFunc(slices.Collect(maps.Values(own)), func(each proxmox.ReplicationJob) bool { return each.ID == job.ID })
+		if err == nil && int(job.Guest) == guest.VMID && !isOwn {
+			reasons = append(reasons, fmt.Sprintf("It is replicated (job %s).", job.ID))
+		}
+	}
+	return strings.Join(reasons, " ")
+}

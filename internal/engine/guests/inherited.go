@@ -1,0 +1,36 @@
+package guests
+
+import (
+	"context"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+// The state holds what is configured, and within a configured device what only Proxmox VE can
+// report. With the provider's report_inherited_values it holds every setting. Both are planned
+// last, so that no other step of the plan mistakes them for a change.
+
+// Save completes the plan with the values that are reported without being configured, and writes
+// it to the response.
+func (d *Draft) Save(ctx context.Context, resp *resource.ModifyPlanResponse) {
+	if d.Changes() {
+		table := d.Kind.Table
+		reporting := settings.Reporting{Inherited: d.Defaults.ReportInherited, Relocated: d.Unfinished() || d.Rebuilds || d.Moves()}
+		d.Plan.Put(reporting.Object(table, d.Config.Object(), table.Own(d.Plan), d.State.Object()))
+		d.planDeprecated()
+	}
+	if d.Creates() && d.Defaults.ReportInherited && d.Defaults.Pool != "" && settings.IsNull(d.Plan.Values["pool"]) {
+		d.Plan.Values["pool"] = types.StringValue(d.Defaults.Pool)
+	}
+	d.Plan.Save(ctx, &resp.Plan.Raw, d.Diags)
+}
+
+// inherit gives a state the guest's own values for the settings that isOpen selects.
+func (k *Kind) inherit(state settings.Document, config *proxmox.GuestConfig, isOpen func(attr.Value) bool) {
+	state.Put(k.Table.Inherit(k.Table.Own(state), k.Everything(Wanted(config)), isOpen))
+}

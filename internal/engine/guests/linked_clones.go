@@ -1,0 +1,85 @@
+package guests
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// CheckLinkedClones names the linked clones that keep a template from being destroyed, once in a
+// run. Only one that this provider manages can be replaced first.
+func (r *Resource) CheckLinkedClones(ctx context.Context, vmid int, diags *diag.Diagnostics) {
+	if vmid == 0 || !r.Ready() || !r.Data.Claim("linked clones of "+strconv.Itoa(vmid)) {
+		return
+	}
+	clones, err := r.Kind.linkedClones(ctx, r.Data.Client, vmid)
+	explain.AddWarning(diags, fmt.Sprintf("look for linked clones of template %d", vmid), err)
+	var managed, unmanaged []string
+	for _, clone := range clones {
+		name := proxmox.NameGuest(r.Kind.Kind, clone.VMID, clone.Name, clone.Node)
+		switch {
+		case r.Data.IsDestroyed("guest", strconv.Itoa(clone.VMID)):
+		case isMarked(ctx, r.Data.Client, clone):
+			managed = append(managed, name)
+		default:
+			unmanaged = append(unmanaged, name)
+		}
+	}
+	if len(unmanaged) > 0 {
+		diags.AddError(fmt.Sprintf("Cannot destroy template %d: it has linked clones that this provider does not manage", vmid),
+			strings.Join(unmanaged, "\n")+"\n\nDestroy them, or make them full copies by moving their disks to another storage. "+
+				"To leave the template in place, remove it from the state instead.")
+	}
+	if len(managed) > 0 {
+		diags.AddWarning(fmt.Sprintf("Template %d has linked clones, and cannot be destroyed before them", vmid),
+			strings.Join(managed, "\n")+"\n\nThe apply fails unless it replaces or destroys all of them. "+
+				"For clones with reinstall, set lifecycle { create_before_destroy = true } on the template.")
+	}
+}
+
+// linkedClones finds the guests whose volumes depend on a template's, as far as the token sees them. On
+// LVM-thin none does.
+func (k *Kind) linkedClones(ctx context.Context, client *proxmox.Client, vmid int) ([]proxmox.Resource, error) {
+	listed, exists, err := client.View.Guest(ctx, vmid)
+	if err != nil || !exists {
+		return nil, err
+	}
+	template, err := client.View.GuestConfig(ctx, k.Kind, listed.Node, vmid)
+	if err != nil {
+		return nil, err
+	}
+	clones := map[int]proxmox.Resource{}
+	for _, base := range template.Volumes() {
+		volumes, err := client.View.Files(ctx, listed.Node, codec.Disk{Volume: base}.Storage(), k.Content)
+		if err != nil {
+			return nil, err
+		}
+		for _, volume := range volumes {
+			if owner := int(volume.VMID); strings.HasPrefix(volume.VolID, base+"/") {
+				clone, _, _ := client.View.Guest(ctx, owner) // The list was just read.
+				clone.VMID = owner
+				clones[owner] = clone
+			}
+		}
+	}
+	return slices.SortedFunc(maps.Values(clones), func(a, b proxmox.Resource) int { return a.VMID - b.VMID }), nil
+}
+
+// isMarked reports whether a guest carries a marker of this provider.
+func isMarked(ctx context.Context, client *proxmox.Client, guest proxmox.Resource) bool {
+	config, err := client.View.GuestConfig(ctx, proxmox.Kind(guest.Type), guest.Node, guest.VMID)
+	if err != nil {
+		return false
+	}
+	_, marked := config.Marker()
+	return marked
+}

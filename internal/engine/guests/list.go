@@ -1,0 +1,40 @@
+package guests
+
+import (
+	"context"
+	"fmt"
+
+	tflist "github.com/hashicorp/terraform-plugin-framework/list"
+	"github.com/hashicorp/terraform-plugin-framework/list/schema"
+
+	"terraform-provider-proxmox/internal/tfbase/listing"
+)
+
+var _ tflist.ListResourceWithConfigure = (*ListResource)(nil)
+
+// ListResource lists the guests of a kind that are ours.
+type ListResource struct {
+	*Resource
+	importer listing.Importer
+}
+
+// NewList returns the list resource of a kind; r is part of importer, which reads the
+// guests that are found.
+func NewList(r *Resource, importer listing.Importer) tflist.ListResource {
+	return &ListResource{r, importer}
+}
+
+// ListResourceConfigSchema describes what can be asked for.
+func (l *ListResource) ListResourceConfigSchema(_ context.Context, _ tflist.ListResourceSchemaRequest, resp *tflist.ListResourceSchemaResponse) {
+	resp.Schema = schema.Schema{
+		MarkdownDescription: fmt.Sprintf("The %[1]ss in the provider's `vmid_range` that carry its marker, finished or not; templates are not listed. "+
+			"`unmanaged = true` lists those without a marker instead. Each can be imported by its identity. It reads the configuration of each %[1]s in the range that the filters let pass, "+
+			"and with `include_resource` all that an import reads.", l.Kind),
+		Attributes: listing.GuestAttributes(),
+	}
+}
+
+// List lists the guests.
+func (l *ListResource) List(ctx context.Context, req tflist.ListRequest, stream *tflist.ListResultsStream) {
+	listing.Guests(ctx, req, stream, &l.ResourceBase, l.Kind.Kind, l.importer)
+}

@@ -1,0 +1,231 @@
+package guests
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// loss is a guest that a plan destroys.
+type loss struct {
+	guest tfbase.ManagedGuest
+	// replaced is set where a new guest takes its place, keepsID where that is configured with its id.
+	replaced, keepsID bool
+	// guessed is set where only its name says that it is the one that is replaced.
+	guessed bool
+
+	data   *tfbase.ProviderData
+	config *proxmox.GuestConfig
+}
+
+// warnLosses names what PVE deletes with a guest. Each guest has its own summaries: of warnings
+// with the same one, the CLI shows only the first.
+func (r *Resource) warnLosses(ctx context.Context, l loss, diags *diag.Diagnostics) {
+	client, guest := r.Data.Client, l.guest
+	config, err := client.View.GuestConfig(ctx, guest.Kind, guest.Node, guest.VMID)
+	if err != nil {
+		return // It is gone or out of reach, which the refresh reports.
+	}
+	l.data, l.config = r.Data, config
+	who, condition := fmt.Sprintf("%s %d %q", r.Kind, guest.VMID, guest.Name), ""
+	if l.guessed {
+		condition = "\n\nThis applies if the plan shows that guest as tainted: the new one has the same name."
+	}
+	if disks := dataDisks(config); len(disks) > 0 {
+		diags.AddWarning(who+" has data disks, which are destroyed with it", bullets(disks)+"\n\n"+l.diskRemedy()+condition)
+	}
+	snapshots, unread := l.snapshots(ctx)
+	if len(snapshots) > 0 {
+		diags.AddWarning(who+" has snapshots, which are deleted with it", strings.Join(snapshots, ", ")+condition)
+	}
+	var lost []string
+	for _, find := range []func(context.Context) ([]string, error){l.firewall, l.aclLines, l.haRules, l.backupJobs} {
+		found, err := find(ctx)
+		lost = append(lost, found...)
+		if !apierrors.IsPermission(err) {
+			unread = errors.Join(unread, err)
+		}
+	}
+	if len(lost) > 0 {
+		diags.AddWarning(who+" has a firewall, ACL lines, HA rules or backup jobs, which are deleted with it", bullets(lost)+l.settingsRemedy()+condition)
+	}
+	explain.AddWarning(diags, "list all that is deleted with "+who, unread)
+}
+
+func bullets(lines []string) string { return "  - " + strings.Join(lines, "\n  - ") }
+
+func (l loss) diskRemedy() string {
+	keep := "attach a proxmox_volume instead, which outlives its VM"
+	if l.guest.Kind == proxmox.KindContainer {
+		keep = "mount a volume that the container does not own"
+	}
+	if l.replaced {
+		return "The new guest does not get their data. To keep data, use reinstall instead of a replacement, or " + keep + "."
+	}
+	return "To keep their data, back the guest up first, or " + keep + "."
+}
+
+func (l loss) settingsRemedy() string {
+	if !l.replaced {
+		return ""
+	}
+	return "\n\nThis apply restores those whose resources the plan shows as updated or replaced. The others are lost: " +
+		"import them as proxmox_firewall, proxmox_acl, proxmox_ha_rule or proxmox_backup_job that refer to the guest's vmid, or set them up again afterwards."
+}
+
+// dataDisks are the guest's own volumes beside its boot disk or root volume, as "slot: volume".
+func dataDisks(config *proxmox.GuestConfig) []string {
+	if config.Template() {
+		return nil
+	}
+	volumes := map[string]string{}
+	for slot, disk := range config.Disks() {
+		volumes[slot] = disk.Volume
+	}
+	for slot, disk := range config.Unused() {
+		volumes[slot] = disk.Volume
+	}
+	for slot, mount := range config.Mounts() {
+		volumes[slot] = mount.Volume
+	}
+	boot, _ := config.BootDisk()
+	var disks []string
+	for _, slot := range slices.Sorted(maps.Keys(volumes)) {
+		if slot != boot && slot != "rootfs" && codec.VolumeOwner(volumes[slot]) == config.VMID {
+			disks = append(disks, slot+": "+volumes[slot])
+		}
+	}
+	return disks
+}
+
+// snapshots names the guest's snapshots. A configuration names the one that it stands on: where
+// there is none, nothing is asked.
+func (l loss) snapshots(ctx context.Context) ([]string, error) {
+	if l.config.Get("parent") == "" {
+		return nil, nil
+	}
+	snapshots, err := l.data.Client.Guests(l.guest.Kind).Snapshots(ctx, l.guest.Node, l.guest.VMID)
+	return proxmox.SnapshotNames(snapshots), err
+}
+
+// firewall describes the guest's firewall. It takes two calls, which a destruction spends only
+// where a network device is filtered.
+func (l loss) firewall(ctx context.Context) ([]string, error) {
+	scope := proxmox.FirewallScope{Kind: proxmox.FirewallVM, VMID: l.guest.VMID, Node: l.guest.Node}
+	if l.guest.Kind == proxmox.KindContainer {
+		scope.Kind = proxmox.FirewallContainer
+	}
+	if !l.replaced && len(l.config.UnfilteredNICs()) == len(l.config.NICs()) {
+		return nil, nil
+	}
+	var parts []string
+	if !l.data.IsDestroyed("firewall rules", scope.String()) {
+		list, err := l.data.Client.Firewall.Rules(ctx, scope)
+		if err != nil {
+			return nil, err
+		}
+		if len(list.Rules) > 0 {
+			parts = append(parts, "rules: "+strconv.Itoa(len(list.Rules)))
+		}
+	}
+	if !l.data.IsDestroyed("firewall", scope.String()) {
+		options, err := l.data.Client.Firewall.Options(ctx, scope)
+		if err != nil {
+			return nil, err
+		}
+		for _, key := range slices.Sorted(maps.Keys(options.Values)) {
+			parts = append(parts, key+": "+options.Values[key])
+		}
+	}
+	if len(parts) == 0 {
+		return nil, nil
+	}
+	return []string{fmt.Sprintf("firewall %s (%s)", scope, strings.Join(parts, ", "))}, nil
+}
+
+// aclLines names the lines on the guest's path that the token may see, by their import ids.
+func (l loss) aclLines(ctx context.Context) ([]string, error) {
+	lines, err := l.data.Client.View.List(ctx, "/access/acl", nil, nil)
+	path := "/vms/" + strconv.Itoa(l.guest.VMID)
+	var found []string
+	for _, line := range lines {
+		if line["path"] != path {
+			continue
+		}
+		id := line["ugid"] + ":" + line["roleid"] + ":" + path
+		if line["type"] == "group" {
+			id = "@" + id
+		}
+		if !l.data.IsDestroyed("acl", id) {
+			found = append(found, "ACL line "+id)
+		}
+	}
+	return found, err
+}
+
+// firstWithHARules is the first version of PVE that has HA rules.
+const firstWithHARules = 9
+
+// haRules names the rules that lose the guest when it leaves HA.
+func (l loss) haRules(ctx context.Context) ([]string, error) {
+	client := l.data.Client
+	if listed, _, err := client.View.Guest(ctx, l.guest.VMID); err != nil || listed.HAState == "" {
+		return nil, err
+	}
+	if version, err := client.Cluster.Version(ctx); err != nil || version.Major < firstWithHARules {
+		return nil, err
+	}
+	rules, err := client.View.List(ctx, "/cluster/ha/rules", nil, nil)
+	sid := proxmox.HASID(l.guest.Kind, l.guest.VMID)
+	var found []string
+	for _, rule := range rules {
+		members := strings.Split(rule["resources"], ",")
+		if slices.Contains(members, sid) && !l.data.IsDestroyed("ha_rule", rule["rule"]) {
+			found = append(found, "HA rule "+rule["rule"]+fate(members))
+		}
+	}
+	return found, err
+}
+
+// backupJobs names the jobs that list the guest's id: a purge takes it out of them, and a new
+// guest with another id is not in them.
+func (l loss) backupJobs(ctx context.Context) ([]string, error) {
+	if !l.guest.Purge && (!l.replaced || l.keepsID) {
+		return nil, nil
+	}
+	jobs, err := l.data.Client.View.List(ctx, "/cluster/backup", nil, nil)
+	id := strconv.Itoa(l.guest.VMID)
+	var found []string
+	for _, job := range jobs {
+		switch members := strings.Split(job["vmid"], ","); {
+		case l.data.IsDestroyed("backup_job", job["id"]):
+		case slices.Contains(members, id) && l.guest.Purge:
+			found = append(found, "backup job "+job["id"]+fate(members))
+		case slices.Contains(members, id):
+			found = append(found, "backup job "+job["id"]+" (stays, and misses the new guest if that gets another id)")
+		case slices.Contains(strings.Split(job["exclude"], ","), id) && l.replaced:
+			found = append(found, "backup job "+job["id"]+" (stays, and may not exclude the new guest)")
+		}
+	}
+	return found, err
+}
+
+// fate says what becomes of a rule or job with these members when one goes.
+func fate(members []string) string {
+	if len(members) == 1 {
+		return " (deleted: this is its only guest)"
+	}
+	return " (stays, without this guest)"
+}

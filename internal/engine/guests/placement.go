@@ -1,0 +1,226 @@
+package guests
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+const placementName = "placement"
+
+func placementAttribute(kind string) schema.Attribute {
+	return schema.StringAttribute{
+		Optional: true,
+		Validators: []validator.String{
+			stringvalidator.OneOf("spread"), stringvalidator.AlsoRequires(path.MatchRoot("allowed_nodes")), stringvalidator.ConflictsWith(path.MatchRoot("node")),
+		},
+		MarkdownDescription: fmt.Sprintf("`spread` chooses the node during the apply: of the `allowed_nodes` that are online and have the %[1]s's storages and bridges, "+
+			"the one with the least configured guest memory for its size. Guests that the same apply creates count. It never moves an existing %[1]s.", kind),
+	}
+}
+
+// spreads reports whether a new guest's node is chosen during the apply.
+func spreads(config settings.Document) bool { return !settings.IsNull(config.Values[placementName]) }
+
+// placements are a run's choices of nodes.
+type placements struct {
+	mu sync.Mutex
+	// planned is what the plan of a new guest found. The CLI plans a guest again, in this process,
+	// right before it creates it.
+	planned map[configKey]candidates
+	// created are the guests that this run is creating or has created. The cluster lists one late, and
+	// at first with its template's node and memory.
+	created []*placement
+}
+
+// configKey identifies a configuration, which may hold secrets.
+type configKey [sha256.Size]byte
+
+func keyOf(config settings.Document) configKey {
+	return sha256.Sum256([]byte(config.Object().String()))
+}
+
+// candidates are the nodes that a new guest can be created on, and its memory in bytes.
+type candidates struct {
+	nodes  []string
+	memory int64
+}
+
+// placement is a guest on its node, with its memory in bytes.
+type placement struct {
+	name, node string
+	memory     int64
+}
+
+// memoryOf is the memory in a guest's settings in bytes, 0 where they do not tell.
+func memoryOf(values map[string]attr.Value) int64 {
+	mib, _ := settings.Fields(values["memory"])["mib"].(types.Int64)
+	return mib.ValueInt64() << 20
+}
+
+// defaultMemory is that of a VM or container which sets none.
+const defaultMemory = 512 << 20
+
+// CheckNodes runs the checks of a plan. For a new guest with placement it runs them for each allowed
+// node: those that pass are the ones that the apply chooses from.
+func (r *Resource) CheckNodes(d *Draft, check func()) {
+	if !d.Creates() || !spreads(d.Config) || d.Client == nil {
+		check()
+		return
+	}
+	allowed := d.Config.List("allowed_nodes")
+	if len(allowed) == 0 { // Unknown until apply.
+		d.Diags.Append(d.checkOn(types.StringUnknown(), check)...)
+		return
+	}
+	var fit, reasons []string
+	var failures []diag.Diagnostics
+	for _, node := range slices.Sorted(slices.Values(allowed)) {
+		found := d.checkOn(types.StringValue(node), check)
+		d.Diags.Append(slices.DeleteFunc(found.Warnings(), isAboutNode)...)
+		if !found.HasError() {
+			fit = append(fit, node)
+			continue
+		}
+		failures, reasons = append(failures, found.Errors()), append(reasons, node+": "+found.Errors()[0].Summary())
+	}
+	if len(fit) == 0 {
+		d.Diags.Append(slices.Concat(failures...)...)
+		return
+	}
+	if len(reasons) > 0 {
+		d.Diags.AddAttributeWarning(settings.At("allowed_nodes"), "Placement skips some of allowed_nodes",
+			fmt.Sprintf("%s\n\nThe %s is created on %s.", strings.Join(reasons, "\n"), d.Kind, strings.Join(fit, " or ")))
+	}
+	tfbase.PerRun[placements](r.Data).plan(keyOf(d.Config), candidates{nodes: fit, memory: cmp.Or(memoryOf(d.Will()), defaultMemory)})
+}
+
+// isAboutNode reports whether a diagnostic holds only for the node that was checked.
+func isAboutNode(found diag.Diagnostic) bool {
+	located, ok := found.(diag.DiagnosticWithPath)
+	return ok && located.Path().Equal(settings.At("node"))
+}
+
+func (p *placements) plan(key configKey, found candidates) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.planned == nil {
+		p.planned = map[configKey]candidates{}
+	}
+	p.planned[key] = found
+}
+
+// checkOn runs the checks as if a node were configured, and returns what they found.
+func (d *Draft) checkOn(node attr.Value, check func()) diag.Diagnostics {
+	var found diag.Diagnostics
+	diags, configured, planned := d.Diags, d.Config.Values["node"], d.Plan.Values["node"]
+	d.Diags, d.Config.Values["node"], d.Plan.Values["node"] = &found, node, node
+	check()
+	d.Diags, d.Config.Values["node"], d.Plan.Values["node"] = diags, configured, planned
+	return found
+}
+
+// placed does the work of an apply, for a new guest on the node that it is placed on.
+func (a *Apply) placed(ctx context.Context, work func(context.Context) error) error {
+	if _, isGuest := a.Config.Values[placementName]; !isGuest || a.State.Exists() {
+		return work(ctx)
+	}
+	guest, err := a.place(ctx)
+	if err == nil {
+		err = work(ctx)
+	}
+	if a.Guest.VMID == 0 {
+		a.placements.forget(guest)
+	}
+	return err
+}
+
+// place chooses the node of a new guest with placement, and counts any new guest whose node and
+// memory are known for the choices that follow.
+func (a *Apply) place(ctx context.Context) (*placement, error) {
+	run := a.placements
+	guest := &placement{name: a.Plan.Text(a.Kind.NameAttribute), node: a.Plan.Text("node"), memory: memoryOf(a.Plan.Values)}
+	run.mu.Lock()
+	defer run.mu.Unlock()
+	if spreads(a.Config) {
+		planned := run.planned[keyOf(a.Config)]
+		guest.memory = planned.memory
+		var err error
+		if guest.node, err = run.emptiest(ctx, a.Client, planned); err != nil {
+			return nil, fmt.Errorf("choose its node: %w", err)
+		}
+		a.Plan.Values["node"] = types.StringValue(guest.node)
+	}
+	if guest.node != "" && guest.memory != 0 {
+		run.created = append(run.created, guest)
+	}
+	return guest, nil
+}
+
+// forget stops counting a guest that was not created.
+func (p *placements) forget(guest *placement) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.created = slices.DeleteFunc(p.created, func(other *placement) bool { return other == guest })
+}
+
+// emptiest is the candidate whose memory is least spoken for once it has the guest. Where the token
+// may not read the memory of all of them, they count as equal.
+func (p *placements) emptiest(ctx context.Context, client *proxmox.Client, of candidates) (string, error) {
+	nodes, err := client.View.Nodes(ctx)
+	if err != nil {
+		return "", err
+	}
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n proxmox.Node) bool { return !n.Online() || !slices.Contains(of.nodes, n.Node) })
+	if len(nodes) == 0 {
+		return "", errors.New("none of allowed_nodes is online and has the storages and bridges; plan again")
+	}
+	configured, err := p.configuredMemory(ctx, client)
+	if err != nil {
+		return "", err
+	}
+	sized := !slices.ContainsFunc(nodes, func(n proxmox.Node) bool { return n.MaxMem == 0 })
+	load := func(n proxmox.Node) float64 {
+		if sized {
+			return float64(configured[n.Node]+of.memory) / float64(n.MaxMem)
+		}
+		return float64(configured[n.Node])
+	}
+	return slices.MinFunc(nodes, func(a, b proxmox.Node) int { return cmp.Or(cmp.Compare(load(a), load(b)), cmp.Compare(a.Node, b.Node)) }).Node, nil
+}
+
+// configuredMemory adds up the memory of the guests on each node, running or not, without templates.
+func (p *placements) configuredMemory(ctx context.Context, client *proxmox.Client) (map[string]int64, error) {
+	listed, err := client.View.Guests(ctx)
+	if err != nil {
+		return nil, err
+	}
+	memory, counted := map[string]int64{}, map[string]bool{}
+	for _, guest := range p.created {
+		memory[guest.node] += guest.memory
+		counted[guest.name] = true
+	}
+	for _, guest := range listed {
+		if isCounted := client.IDs.IsOurs(guest.VMID) && (counted[guest.Name] || guest.Lock != ""); !isCounted && !bool(guest.Template) {
+			memory[guest.Node] += int64(guest.MaxMem)
+		}
+	}
+	return memory, nil
+}

@@ -1,0 +1,263 @@
+package guests
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// Draft is a plan being made.
+type Draft struct {
+	Kind                *Kind
+	Config, State, Plan settings.Document
+	Applied             settings.Applied
+	Defaults            tfbase.Defaults
+	// Known are the slots of the volumes that go with the guest.
+	Known []string
+	// Client is nil while the cluster cannot be asked.
+	Client *proxmox.Client
+	Diags  *diag.Diagnostics
+	// Imported is set from the import on until the first change.
+	Imported bool
+	// Adopting is the uid for a guest that is to be adopted.
+	Adopting string
+	// Has are all settings of the guest, or of a new one those of what it is made from:
+	// an object of the table, nil while they are not known.
+	Has attr.Value
+	// Rebuilds is set where the update makes the guest anew under its id.
+	Rebuilds bool
+	// Replaces are the attributes for which another guest is made.
+	Replaces path.Paths
+	// Predecessor is the id of the guest that a new one replaces, in the second plan of a
+	// replacement; else 0.
+	Predecessor int
+	// standing is how the guest stood at the last refresh.
+	standing string
+	// sameTags is set where the configured tags differ from the guest's only in a case
+	// that the cluster does not keep.
+	sameTags bool
+	// offline are the nodes that the guest is configured for and cannot migrate to.
+	offline []string
+}
+
+// BeginPlan begins with what is configured and what there is. The draft is nil after an
+// error, and where the guest is to be destroyed, which it checks. A cluster that does not
+// answer stops the plan, and does not hold it up: call cancel when it has ended.
+func (r *Resource) BeginPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) (context.Context, *Draft, context.CancelFunc) {
+	ctx, cancel := r.WithReadTimeout(ctx)
+	if req.Plan.Raw.IsNull() {
+		r.planDestroy(ctx, req, resp)
+		return ctx, nil, cancel
+	}
+	d := &Draft{
+		Kind:     r.Kind,
+		Config:   settings.Load(ctx, req.Config, &resp.Diagnostics),
+		State:    settings.Load(ctx, req.State, &resp.Diagnostics),
+		Defaults: r.defaults(),
+		Diags:    &resp.Diagnostics,
+	}
+	if r.Ready() {
+		d.Client = r.Client(d.Diags)
+	}
+	d.Applied, d.Known = appliedIn(ctx, d.State, req.Private, d.Diags)
+	d.Adopting, _ = tfbase.GetPrivate[string](ctx, req.Private, privateAdopting, d.Diags)
+	d.Imported, _ = tfbase.GetPrivate[bool](ctx, req.Private, privateImported, d.Diags)
+	d.standing, _ = tfbase.GetPrivate[string](ctx, req.Private, privateStanding, d.Diags)
+	if resp.Diagnostics.HasError() {
+		return ctx, nil, cancel
+	}
+	if d.Creates() {
+		d.Predecessor, _ = tfbase.GetPrivate[int](ctx, req.Private, privatePlanned, d.Diags)
+	}
+	r.trackReplacement(ctx, d, req, resp)
+	d.sameTags = sameTags(ctx, d.Client, d.Config.Values[tagsName], d.State.Values[tagsName])
+	d.findOfflineNodes(ctx)
+	return ctx, d, cancel
+}
+
+// PlanReplacement says for what the guest is replaced, and checks that the old one can
+// go. One that is gone and left something is replaced for that: it goes with the old one.
+func (r *Resource) PlanReplacement(ctx context.Context, d *Draft, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	if d.isGone() {
+		d.Plan.SetUnknown("status")
+		resp.RequiresReplace = append(resp.RequiresReplace, settings.At("status"))
+		return
+	}
+	d.WarnReplacedImages()
+	resp.RequiresReplace = append(resp.RequiresReplace, d.Replaces...)
+	if len(d.Replaces) > 0 {
+		r.planDestroy(ctx, req, resp)
+	}
+}
+
+// NeedsCheck reports whether the plan changes anything that is to be checked, and refuses
+// to change a guest that has lost its marker. A new guest in place of one that is gone is
+// planned, and checked, on its own.
+func (d *Draft) NeedsCheck() bool {
+	if d.isGone() || !d.Changes() {
+		return false
+	}
+	if d.standing == proxmox.Damaged.String() && !d.marks() {
+		d.refuseDamaged()
+		return false
+	}
+	return true
+}
+
+func (d *Draft) isGone() bool { return d.State.Text("status") == StatusGone }
+
+// Creates reports whether the plan makes a guest. A replacement is planned
+// twice: first against the old guest, then without one.
+func (d *Draft) Creates() bool { return !d.State.Exists() }
+
+// Changes reports whether the plan does anything.
+func (d *Draft) Changes() bool { return d.Creates() || !d.Plan.Equal(d.State) }
+
+// Unfinished reports whether the guest's creation has not come to its end.
+func (d *Draft) Unfinished() bool { return d.State.Exists() && !d.State.Provisioned() }
+
+// PlanPlace plans where the guest is and how it is known, its power, and its settings as
+// far as what only one kind has depends on them.
+func (d *Draft) PlanPlace() {
+	d.Plan = d.State.Clone()
+	if d.Creates() {
+		d.Plan.Values = d.Plan.Unknowns()
+	}
+	d.Plan.Values["timeouts"] = d.Config.Values["timeouts"]
+	d.planNode()
+	d.planPool()
+	d.planVMID()
+	d.planPower()
+	d.planTable(d.Imported)
+	d.planMarker()
+}
+
+// PlanSettings plans the settings of the table.
+func (d *Draft) PlanSettings() {
+	d.planTable(false)
+	d.checkHAPower()
+}
+
+// Look finds out what the guest has beside what the state says, which is no more than
+// what is configured. The refresh has just read it. Without one it is worth a call
+// only where a setting is configured that was not before: it may hold already.
+func (d *Draft) Look(ctx context.Context) {
+	if d.Client == nil || d.Plan.Equal(d.State) {
+		return
+	}
+	node, vmid := d.State.Text("node"), d.State.Integer("vmid")
+	config, seen := d.Client.View.Seen(d.Kind.Kind, node, vmid)
+	if !seen && d.configuresMore() {
+		var err error
+		config, err = d.Client.View.GuestConfig(ctx, d.Kind.Kind, node, vmid)
+		seen = err == nil // Else PVE checks what cannot be checked here.
+	}
+	if seen {
+		d.Has = d.Kind.Everything(Wanted(config))
+	}
+}
+
+// configuresMore reports whether a setting is configured that the state does not have.
+func (d *Draft) configuresMore() bool {
+	more := false
+	d.Kind.Table.EachIn(path.Empty(), d.Config.Object(), d.Plan.Object(), d.State.Object(), func(s *settings.Setting, _ path.Path, _, held attr.Value) {
+		more = more || s.Source != settings.Local && s.Source != settings.Secret && settings.IsNull(held)
+	})
+	return more
+}
+
+// marks reports whether the update writes the marker into a guest without one.
+func (d *Draft) marks() bool {
+	lost := d.State.Exists() && !settings.IsNull(d.State.Values["marked"]) && !settings.IsTrue(d.State.Values["marked"])
+	return lost && (d.Adopting != "" || settings.IsTrue(d.Plan.Values["restore_marker"]))
+}
+
+func (d *Draft) planMarker() {
+	if !d.marks() {
+		return
+	}
+	d.Plan.Values["marked"] = types.BoolValue(true)
+	if d.Adopting != "" {
+		d.Plan.Values["uid"] = types.StringValue(d.Adopting)
+	}
+}
+
+// OnlyImported reports whether an imported guest is as it is configured, apart
+// from what PVE cannot say: the template, and this provider's own settings.
+// That makes no difference; the next real change records it.
+func (d *Draft) OnlyImported() bool {
+	return d.Imported && d.State.Exists() && d.State.Provisioned() && d.Plan.Equal(d.State)
+}
+
+func (d *Draft) planTable(keepLocal bool) {
+	p := settings.Planner{Applied: d.Applied, KeepLocal: keepLocal}
+	config, state := d.Config.Object(), d.State.Object() // Each checks the type of every value.
+	d.Plan.Put(p.Object(d.Kind.Table, path.Empty(), config, state))
+	d.planAround(p, config, state)
+	if d.sameTags {
+		d.Plan.Values[tagsName] = d.State.Values[tagsName]
+	}
+}
+
+// Will are all settings that the guest will have, configured or not, by the names of
+// their attributes. What cannot be told is unknown.
+func (d *Draft) Will() map[string]attr.Value {
+	p := settings.Planner{Applied: d.Applied, Whole: true}
+	return settings.Fields(p.Object(d.Kind.Table, path.Empty(), d.Config.Object(), d.Has))
+}
+
+func (d *Draft) planPower() {
+	switch config := d.Config.Values["power"]; {
+	case !settings.IsNull(config):
+		d.Plan.Values["power"] = config
+	case d.Creates():
+		d.Plan.Values["power"] = types.StringNull()
+	}
+}
+
+// Differs reports whether one of the attributes is planned to change.
+func (d *Draft) Differs(names ...string) bool {
+	return slices.ContainsFunc(names, func(name string) bool {
+		return !d.Plan.Values[name].Equal(d.State.Values[name])
+	})
+}
+
+// Elements are the configured elements of a map of devices, in order of their
+// slots.
+func (d *Draft) Elements(name string) func(yield func(string, map[string]attr.Value) bool) {
+	devices := settings.Entries(d.Config.Values[name])
+	return func(yield func(string, map[string]attr.Value) bool) {
+		for _, slot := range slices.Sorted(maps.Keys(devices)) {
+			if !yield(slot, settings.Fields(devices[slot])) {
+				return
+			}
+		}
+	}
+}
+
+// Device is what the guest has at a slot, configured or not, as PVE writes it; ""
+// where there is nothing.
+func (d *Draft) Device(slot string) string {
+	return settings.TextOf(settings.Entries(d.State.Values["devices"])[slot])
+}
+
+func (d *Draft) refuseDamaged() {
+	vmid := d.State.Integer("vmid")
+	marker := codec.Marker{UID: d.State.Text("uid"), VMID: vmid}
+	d.Diags.AddError(fmt.Sprintf("Cannot update %s %d: it has lost its marker", d.Kind.title(), vmid),
+		fmt.Sprintf("It is still the %s that this resource created, judging by its %s, but the marker line is missing from its notes. "+
+			"Set restore_marker = true to rewrite it, or put this line back into the notes in Proxmox VE, and apply again:\n\n%s",
+			d.Kind, d.Kind.Birthmark, marker))
+}

@@ -1,0 +1,142 @@
+package guests
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// planNode plans where the guest is. One that has moved to another allowed node
+// stays there; elsewhere it is migrated back.
+func (d *Draft) planNode() {
+	config, state := d.Config.Values["node"], d.State.Values["node"]
+	d.Plan.Values["allowed_nodes"], d.Plan.Values[placementName] = d.Config.Values["allowed_nodes"], d.Config.Values[placementName]
+	allowed := d.Config.List("allowed_nodes")
+	if settings.IsKnown(config) && len(allowed) > 0 && !slices.Contains(allowed, settings.TextOf(config)) {
+		d.Diags.AddAttributeError(settings.At("node"), "node is not one of allowed_nodes", fmt.Sprintf("The %s is created on node, so add that to allowed_nodes.", d.Kind))
+	}
+	switch {
+	case d.Creates() && !settings.IsNull(config):
+		d.Plan.Values["node"] = config
+	case d.Creates() && !spreads(d.Config) && d.Defaults.Node != "" && (len(allowed) == 0 || slices.Contains(allowed, d.Defaults.Node)):
+		d.Plan.Values["node"] = types.StringValue(d.Defaults.Node)
+	case d.Creates():
+		d.Plan.Values["node"] = types.StringUnknown()
+	case settings.IsNull(config) && len(allowed) == 0, slices.Contains(allowed, settings.TextOf(state)), d.Config.Values["allowed_nodes"].IsUnknown(), config.IsUnknown():
+	default:
+		d.planMigration()
+	}
+}
+
+// migrationTargets are the nodes that an existing guest would migrate to, best first.
+func (d *Draft) migrationTargets() []string {
+	node, allowed := d.Config.Text("node"), d.Config.List("allowed_nodes")
+	switch current := d.State.Text("node"); {
+	case d.Creates() || node == current || slices.Contains(allowed, current):
+		return nil
+	case node != "":
+		return []string{node}
+	}
+	return allowed
+}
+
+// findOfflineNodes notes which of the nodes that the guest would migrate to are offline.
+func (d *Draft) findOfflineNodes(ctx context.Context) {
+	if d.Client == nil || len(d.migrationTargets()) == 0 {
+		return
+	}
+	nodes, _ := d.Client.View.Nodes(ctx) // The check of the migration reports an error.
+	for _, node := range nodes {
+		if !node.Online() {
+			d.offline = append(d.offline, node.Node)
+		}
+	}
+}
+
+// planMigration plans the node that the guest migrates to. While that is offline the guest stays,
+// as after an HA failover: an error here would block every other change, and a destroy.
+func (d *Draft) planMigration() {
+	targets := d.migrationTargets()
+	if i := slices.IndexFunc(targets, func(node string) bool { return !slices.Contains(d.offline, node) }); i >= 0 {
+		d.Plan.Values["node"] = types.StringValue(targets[i])
+	} else if len(targets) > 0 {
+		d.Diags.AddAttributeWarning(settings.At("node"), "A guest is not migrated, because its node is offline",
+			fmt.Sprintf("%s stays on %s until %s is online again. To keep it there permanently, add %[2]s to allowed_nodes.",
+				d.Kind.Describe(d.State), d.State.Text("node"), strings.Join(targets, " or ")))
+	}
+}
+
+// PlanAllowedNode plans one of the nodes that are allowed, for a new guest that is made from
+// nothing that is on a node already, where none is named.
+func (d *Draft) PlanAllowedNode() {
+	if allowed := d.Config.List("allowed_nodes"); d.Plan.Values["node"].IsUnknown() && settings.IsNull(d.Config.Values["node"]) && len(allowed) > 0 && !spreads(d.Config) {
+		d.Plan.Values["node"] = types.StringValue(slices.Min(allowed))
+	}
+}
+
+// Moves reports whether the update migrates the guest.
+func (d *Draft) Moves() bool { return d.State.Exists() && d.Differs("node") }
+
+// PlanFixed plans an attribute that is not changed after the guest was made. A
+// guest that is elsewhere keeps its place, and the plan says so. Where the state does
+// not say where it is, what is configured is noted.
+func (d *Draft) PlanFixed(name string) {
+	config, state := d.Config.Values[name], d.State.Values[name]
+	switch {
+	case d.Creates(), settings.IsNull(state):
+		d.Plan.Values[name] = config
+	case settings.IsKnown(config) && !config.Equal(state):
+		d.Diags.AddAttributeWarning(settings.At(name), fmt.Sprintf("The existing %s is not moved", d.Kind),
+			fmt.Sprintf("The configuration has %s %q, but the %s is on %q. This attribute only applies at creation: move the guest in Proxmox VE, or configure %q.",
+				name, settings.TextOf(config), d.Kind, settings.TextOf(state), settings.TextOf(state)))
+	}
+}
+
+// planPool plans the pool. A guest that is in another one moves; where none is configured
+// it stays where it is.
+func (d *Draft) planPool() {
+	if config := d.Config.Values["pool"]; d.Creates() || !settings.IsNull(config) {
+		d.Plan.Values["pool"] = config
+	}
+}
+
+// pool is the pool that a new guest is made in, "" for none or while it is not known.
+func pool(d settings.Document, defaults tfbase.Defaults) string {
+	if d.Values["pool"].IsUnknown() {
+		return ""
+	}
+	return cmp.Or(d.Text("pool"), defaults.Pool)
+}
+
+// Pool is the pool that a new guest is made in, "" for none.
+func (a *Apply) Pool() string { return pool(a.Plan, a.Defaults) }
+
+// planVMID plans the id: another one is another guest.
+func (d *Draft) planVMID() {
+	config := d.Config.Values["vmid"]
+	switch {
+	case d.Creates() && settings.IsNull(config):
+		d.Plan.SetUnknown("vmid")
+	case settings.IsNull(config), d.Undecided(config):
+	default:
+		d.Plan.Values["vmid"] = config
+		if d.State.Exists() && !config.Equal(d.State.Values["vmid"]) {
+			d.Replaces.Append(settings.At("vmid"))
+		}
+	}
+}
+
+// Undecided reports whether a value that would make another guest is not known
+// yet. An existing guest is not planned to be destroyed on a suspicion: it
+// stays, and if the value turns out to differ, the apply stops.
+func (d *Draft) Undecided(config attr.Value) bool {
+	return d.State.Exists() && config.IsUnknown()
+}

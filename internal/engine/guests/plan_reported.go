@@ -1,0 +1,251 @@
+package guests
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// PlanReported looks what the guest has, and makes known after apply what the changes may
+// change of that.
+func (d *Draft) PlanReported(ctx context.Context) {
+	d.Look(ctx)
+	if d.Unfinished() || d.Rebuilds {
+		d.Plan.SetUnknown("provisioned", "status", "marked", "reboot_required", "devices")
+		d.Plan.SetUnknown(addressesUnknown...)
+		return
+	}
+	if len(d.Kind.waiting(d.Plan.Values, d.State.Values, settings.MayWait)) > 0 {
+		d.Plan.SetUnknown("reboot_required")
+	}
+	if slices.ContainsFunc(d.Kind.Table.Groups, d.changesDevices) {
+		d.planDevices()
+	}
+	if d.Moves() {
+		d.forgetDevices(slices.Collect(maps.Keys(settings.Entries(d.Plan.Values["devices"])))...)
+		d.Plan.SetUnknown("status")
+	}
+	if d.powers() {
+		d.Plan.SetUnknown("status", "reboot_required")
+		d.tellHA()
+	}
+	d.planAddresses()
+}
+
+// PlanApplied makes known after apply what the next run has to know of this one, where
+// the configuration names others than before, or may do so once it is all known.
+func (d *Draft) PlanApplied(ctx context.Context) {
+	if d.Plan.Equal(d.State) {
+		return
+	}
+	config, err := d.Config.Object().ToTerraformValue(ctx)
+	decided := err == nil && config.IsFullyKnown() && !d.Rebuilds && !d.Unfinished()
+	if !decided || settings.IsNull(d.State.Values[settings.AppliedName]) || !maps.Equal(d.Kind.given(d.Config), d.Applied) {
+		d.Plan.SetUnknown(settings.AppliedName)
+	}
+}
+
+// readdressed reports whether a network device may get other addresses.
+func (d *Draft) readdressed(slot string) bool {
+	return !slices.EqualFunc(d.Kind.AddressSources(d.Plan, slot), d.Kind.AddressSources(d.State, slot), settings.IsSame)
+}
+
+// changesDevices reports whether a group changes what "devices" shows.
+func (d *Draft) changesDevices(g *settings.Group) bool { return g.InDevices && d.Differs(g.Name) }
+
+// planDevices makes those devices known after apply that the changes are about. Only
+// where devices go, or it cannot be told which they are, all are: the CLI shows that as
+// if every device went.
+func (d *Draft) planDevices() {
+	held := settings.Entries(d.State.Values["devices"])
+	var changed []string
+	for _, g := range d.Kind.Table.Groups {
+		if !d.changesDevices(g) {
+			continue
+		}
+		before, after := settings.Entries(d.State.Values[g.Name]), settings.Entries(d.Plan.Values[g.Name])
+		for slot := range before {
+			if _, stays := after[slot]; !stays && d.Applied.Has(settings.At(g.Name).AtMapKey(slot)) {
+				d.Plan.SetUnknown("devices")
+				return
+			}
+		}
+		for slot, device := range after {
+			if !device.Equal(before[slot]) {
+				changed = append(changed, slot)
+			}
+		}
+		single := g.Device
+		if g.Slots == nil && single == "" {
+			single = CloudInitDrive(held)
+		}
+		switch {
+		case after != nil:
+		case single != "" && settings.IsKnown(d.Plan.Values[g.Name]):
+			changed = append(changed, single)
+		default:
+			d.Plan.SetUnknown("devices")
+			return
+		}
+	}
+	for slot := range held {
+		if isDetached(slot) { // It may be attached again.
+			d.Plan.SetUnknown("devices")
+			return
+		}
+	}
+	d.forgetDevices(changed...)
+}
+
+// CloudInitDrive is the slot of the drive that PVE fills for cloud-init, "" for none.
+func CloudInitDrive(devices map[string]attr.Value) string {
+	for slot, device := range devices {
+		if drive, err := codec.ParseDisk(settings.TextOf(device)); err == nil && drive.IsCloudInit() {
+			return slot
+		}
+	}
+	return ""
+}
+
+// forgetDevices makes devices known after apply.
+func (d *Draft) forgetDevices(slots ...string) {
+	planned := d.Plan.Values["devices"]
+	if !settings.IsKnown(planned) {
+		d.Plan.SetUnknown("devices")
+		return
+	}
+	devices := settings.Entries(planned)
+	for _, slot := range slots {
+		devices[slot] = types.StringUnknown()
+	}
+	d.Plan.Values["devices"] = types.MapValueMust(types.StringType, devices)
+}
+
+// nicsChange reports whether a network device comes or goes.
+func (d *Draft) nicsChange() bool {
+	real := settings.Entries(d.State.Values["addresses"])
+	if real == nil {
+		return d.Differs("network") // The state is of an earlier release.
+	}
+	for slot := range settings.Entries(d.Plan.Values["network"]) {
+		if _, exists := real[slot]; !exists {
+			return true
+		}
+	}
+	return d.Plan.Values["network"].IsUnknown() || len(Removed("network", d.Applied, d.Config)) > 0
+}
+
+// newMAC is the address that a network device gets, null where it keeps its own.
+func (d *Draft) newMAC(slot string) attr.Value {
+	mac := settings.Fields(settings.Entries(d.Plan.Values["network"])[slot])["mac_address"]
+	if settings.IsNull(mac) || strings.EqualFold(settings.TextOf(mac), MACs(d.State)[slot]) {
+		return types.StringNull()
+	}
+	return mac
+}
+
+// MACsChange reports whether a network device comes, goes or gets another
+// address.
+func (d *Draft) MACsChange() bool {
+	return d.nicsChange() || slices.ContainsFunc(slices.Collect(maps.Keys(settings.Entries(d.Plan.Values["network"]))), func(slot string) bool {
+		return !d.newMAC(slot).IsNull()
+	})
+}
+
+// powers reports whether the update changes the guest's power: when the
+// configured one changes, and with enforce_power when the real one is another.
+func powers(plan, state settings.Document) bool {
+	power := plan.Values["power"]
+	enforced := settings.IsTrue(plan.Values["enforce_power"]) && !power.Equal(state.Values["status"])
+	return settings.IsKnown(power) && (!power.Equal(state.Values["power"]) || enforced)
+}
+
+// powers is the same of a plan, whose power may not be known yet, or be HA's doing.
+func (d *Draft) powers() bool {
+	return d.Plan.Values["power"].IsUnknown() || powers(d.Plan, d.State) || d.haActs()
+}
+
+// PlanRestart says that the update may restart the guest, or what waits for its next start.
+func (d *Draft) PlanRestart() {
+	if d.Unfinished() || d.Rebuilds {
+		return
+	}
+	if !d.Kind.Restarts(d.Plan, d.State) {
+		d.planWaiting()
+		return
+	}
+	d.Plan.SetUnknown("reboot_required")
+	why := "pending: " + strings.Join(d.State.List("reboot_required"), ", ")
+	if names := d.Kind.waiting(d.Plan.Values, d.State.Values, settings.MayWait); len(names) > 0 {
+		why = "changing: " + strings.Join(names, ", ")
+	}
+	d.Diags.AddAttributeWarning(settings.At("reboot"), fmt.Sprintf("%s %d may be restarted", d.Kind.title(), d.State.Integer("vmid")),
+		fmt.Sprintf("The %[1]s is running, and reboot is %[2]q: it is restarted if Proxmox VE cannot apply the change to the running %[1]s (%[3]s).", d.Kind, rebootAuto, why))
+}
+
+// planWaiting tells what a guest that goes on running does not take over: the next
+// plan would be empty, as if it had.
+func (d *Draft) planWaiting() {
+	if d.State.Text("status") != PowerRunning || d.Plan.Text("power") == PowerStopped {
+		return
+	}
+	planned, held, waits := d.Plan.Values, d.State.Values, settings.AlwaysWaits
+	if d.Has != nil {
+		planned, held = d.Will(), settings.Fields(d.Has)
+		waits = settings.WaitsWithout(settings.ItemsOf(held["hotplug"]))
+	}
+	waiting := d.State.List("reboot_required")
+	for _, name := range d.Kind.waiting(planned, held, waits) {
+		if !slices.Contains(waiting, name) {
+			waiting = append(waiting, name)
+		}
+	}
+	d.Kind.warnWaiting(d.Diags, d.State.Integer("vmid"), waiting)
+}
+
+// warnWaiting tells what waits for a guest's next start. Terraform shows one of many
+// warnings with the same summary.
+func (k *Kind) warnWaiting(diags *diag.Diagnostics, vmid int, waiting []string) {
+	// What it boots from matters at its next start alone.
+	waiting = slices.DeleteFunc(slices.Clone(waiting), func(name string) bool { return name == "boot" || name == "boot_order" })
+	if len(waiting) == 0 {
+		return
+	}
+	diags.AddAttributeWarning(settings.At("reboot"), fmt.Sprintf("Changes are pending until the %s is rebooted", k),
+		fmt.Sprintf("%s %d applies these at its next start: %s. Reboot it from Proxmox VE, or set reboot = %q to let the apply do that.",
+			k.title(), vmid, strings.Join(waiting, ", "), rebootAuto))
+}
+
+// planAddresses makes the addresses known after apply of the network devices that may
+// get others: all of them where the guest starts anew.
+func (d *Draft) planAddresses() {
+	if d.nicsChange() {
+		d.Plan.SetUnknown(addressesUnknown...)
+		return
+	}
+	starts, devices, changed := d.powers(), settings.Entries(d.Plan.Values["addresses"]), false
+	for slot, device := range devices {
+		mac := settings.Fields(device)["mac"]
+		if !d.newMAC(slot).IsNull() {
+			mac = types.StringUnknown()
+		} else if !starts && !d.readdressed(slot) {
+			continue
+		}
+		unknown := types.ListUnknown(types.StringType)
+		devices[slot] = types.ObjectValueMust(addressType.AttrTypes, map[string]attr.Value{"mac": mac, "ipv4": unknown, "ipv6": unknown})
+		changed = true
+	}
+	if changed {
+		d.Plan.SetUnknown(addressesUnknown...)
+		d.Plan.Values["addresses"] = types.MapValueMust(addressType, devices)
+	}
+}

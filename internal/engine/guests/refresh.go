@@ -1,0 +1,213 @@
+package guests
+
+import (
+	"context"
+	"errors"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// Refresh is the refresh of one guest.
+type Refresh struct {
+	Client *proxmox.Client
+	Diags  *diag.Diagnostics
+	// State is what was known of the guest, Look what was found of it.
+	State   settings.Document
+	Guest   proxmox.Guest
+	Look    proxmox.Look
+	Private PrivateState
+	// Importing is set where an imported guest is read for the first time.
+	Importing bool
+	// Inherited is set where settings that are not configured are reported too.
+	Inherited bool
+
+	kind *Kind
+	resp *resource.ReadResponse
+	// unread are settings that could not be read.
+	unread error
+}
+
+// BeginRead looks for the guest, within the resource's timeout: call cancel when the read
+// has ended. The refresh is nil after an error, and where the state stays as it is.
+func (r *Resource) BeginRead(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) (context.Context, *Refresh, context.CancelFunc) {
+	diags := &resp.Diagnostics
+	state := settings.Load(ctx, req.State, diags)
+	client := r.Client(diags)
+	if client == nil {
+		return ctx, nil, func() {}
+	}
+	r.Data.Replacements.Refreshed(r.Kind.managed(state))
+	if r.Data.KeepsState(ctx, diags) {
+		SaveIdentity(ctx, resp.Identity, state, diags)
+		return ctx, nil, func() {}
+	}
+	ctx, cancel := tfbase.Bounded(ctx, state.Timeouts().Read, r.Data.Timeouts.Read, diags)
+	if diags.HasError() {
+		return ctx, nil, cancel
+	}
+	f := lookFor(ctx, client, r.Kind, state, resp)
+	if f != nil {
+		f.Inherited = r.Data.Defaults.ReportInherited
+	}
+	return ctx, f, cancel
+}
+
+// lookFor looks for the guest of a state. It returns nil where the state stays as it is:
+// the guest is being made, cannot be reached, or is not to be touched, which a warning
+// then says.
+func lookFor(ctx context.Context, client *proxmox.Client, k *Kind, state settings.Document, resp *resource.ReadResponse) *Refresh {
+	diags := &resp.Diagnostics
+	guest := k.GuestOf(ctx, state, resp.Private, diags)
+	if guest.UID == "" {
+		guest = k.readopt(ctx, client, state, guest, resp.Private, diags)
+	}
+	look, err := client.Inspect(ctx, guest)
+	if err != nil {
+		explain.AddError(diags, "read "+k.Describe(state), err)
+		return nil
+	}
+	f := &Refresh{
+		Client: client, Diags: diags, State: state, Guest: guest, Look: look, Private: resp.Private,
+		Importing: settings.IsNull(state.Values["provisioned"]), kind: k, resp: resp,
+	}
+	tfbase.SetPrivate(ctx, f.Private, privateStanding, look.Standing.String(), diags)
+	SaveIdentity(ctx, resp.Identity, state, diags)
+	who, problem := k.Describe(state), look.Err(guest)
+	switch look.Standing {
+	case proxmox.Gone, proxmox.Stranger, proxmox.Ours:
+		return f
+	case proxmox.Unfinished:
+		if !f.beingMade() {
+			return f
+		}
+	case proxmox.Damaged:
+		if settings.IsNull(state.Values["uid"]) {
+			return f // It is being adopted, and has no marker yet.
+		}
+		state.Values["marked"] = types.BoolValue(false)
+		state.Save(ctx, &resp.State.Raw, diags)
+		diags.AddWarning(who+" has lost its marker", problem.Error())
+	case proxmox.Stub:
+		// It is being made: what is planned stays in the state until then.
+	case proxmox.Unreachable:
+		diags.AddWarning(who+" cannot be reached", problem.Error()+"\n\nIts last known state is kept.")
+	default:
+		explain.AddError(diags, "read "+who, problem)
+	}
+	return nil
+}
+
+// Gone reports whether the guest is gone, or another one has its id.
+func (f *Refresh) Gone() bool {
+	return f.Look.Standing == proxmox.Gone || f.Look.Standing == proxmox.Stranger
+}
+
+// Lost says what became of a guest that is gone.
+func (f *Refresh) Lost() string { return f.Look.Err(f.Guest).Error() }
+
+// beingMade reports whether PVE still copies or unpacks volumes: until it is done
+// the configuration lacks some, so that what is planned stays in the state.
+func (f *Refresh) beingMade() bool {
+	lock := f.Look.Config.Lock()
+	return !f.Importing && (lock == "clone" || lock == "create")
+}
+
+// Read is the state with all that guests of either kind have.
+func (f *Refresh) Read(ctx context.Context) settings.Document {
+	state, config := f.State.Clone(), f.Look.Config
+	r := &settings.Reader{Values: Wanted(config), Purpose: settings.Refreshing}
+	if f.Importing {
+		r.Purpose = settings.Importing
+		_, reinstalling := lifecycle.SwapOf(config)
+		state.Values["provisioned"] = types.BoolValue(f.Look.Standing != proxmox.Unfinished || reinstalling)
+	}
+	f.findPool(ctx, state)
+	state.Put(r.Object(f.kind.Table, "", f.State.Object()))
+	f.nameUnnamed(state)
+	if f.Inherited {
+		f.kind.inherit(state, config, settings.IsNull)
+	}
+	if held := f.State.Values[tagsName]; sameTags(ctx, f.Client, held, state.Values[tagsName]) {
+		state.Values[tagsName] = held
+	}
+	found := f.Guest
+	found.Node = f.Look.Node
+	f.unread = errors.Join(r.Err(), readAround(ctx, f.Client, state, found, f.Importing))
+	f.kind.report(state, config, false)
+	state.Values["node"] = types.StringValue(f.Look.Node)
+	status := f.power(ctx)
+	state.Values["status"] = types.StringValue(status)
+	f.readMarker(ctx, state)
+	if f.Importing {
+		state.Values["power"] = types.StringValue(status)
+		adopting, _ := settings.AppliedIn(state)
+		state.Values[settings.AppliedName] = adopting.Value(f.kind.Attached(config.Current)) // It was handed over with them.
+	}
+	addresses := f.kind.Addresses(ctx, f.Client, config, state, status != PowerStopped && f.Look.Status.Running())
+	f.kind.reportAddresses(state, config, addresses, f.State.Values["addresses"], false)
+	f.kind.reportDeprecated(state, nil)
+	return state
+}
+
+// Save writes the state that was read.
+func (f *Refresh) Save(ctx context.Context, state settings.Document) {
+	explain.AddWarning(f.Diags, "read all settings of "+f.kind.Describe(state), f.unread)
+	state.Save(ctx, &f.resp.State.Raw, f.Diags)
+	SaveBirth(ctx, f.Private, f.Look.Config, f.Diags)
+}
+
+func (f *Refresh) readMarker(ctx context.Context, state settings.Document) {
+	marked := f.Look.Standing != proxmox.Damaged
+	state.Values["marked"] = types.BoolValue(marked)
+	if marked && settings.IsNull(state.Values["uid"]) {
+		// The adoption was killed right after it had written the marker.
+		state.Values["uid"] = types.StringValue(f.Guest.UID)
+		tfbase.DropPrivate(ctx, f.Private, privateAdopting, f.Diags)
+		SaveIdentity(ctx, f.resp.Identity, state, f.Diags)
+	}
+}
+
+// power is the guest's own, whatever a backup does to it. Whether it is paused only a call of its
+// own tells, which is spent where that was asked for.
+func (f *Refresh) power(ctx context.Context) string {
+	last := f.State.Text("status")
+	if last != "" && last != PowerStopped {
+		last = PowerRunning
+	}
+	if f.Client.OwnPower(ctx, f.Look.Config, f.Look.Status, last) == PowerStopped {
+		return PowerStopped
+	}
+	if f.State.Text("power") != PowerPaused {
+		return PowerRunning
+	}
+	status, err := f.Client.Status(ctx, f.kind.Kind, f.Look.Node, f.Guest.VMID)
+	if err == nil && !status.Paused() {
+		return PowerRunning
+	}
+	return PowerPaused
+}
+
+// findPool finds the pool that an imported guest is in, or one whose pool is in the
+// state. PVE names a pool only to who may see it.
+func (f *Refresh) findPool(ctx context.Context, state settings.Document) {
+	held := state.Text("pool")
+	if held == "" && !f.Importing && !f.Inherited {
+		return
+	}
+	listed, ok, err := f.Client.View.Guest(ctx, f.Guest.VMID)
+	switch {
+	case err != nil || !ok:
+	case listed.Pool != "":
+		state.Values["pool"] = types.StringValue(listed.Pool)
+	case held != "" && f.Client.View.SeesPool(ctx, held):
+		state.Values["pool"] = types.StringNull()
+	}
+}

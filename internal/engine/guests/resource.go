@@ -1,0 +1,61 @@
+package guests
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/resource/identityschema"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// Resource is a resource of guests of one kind, but for its schema.
+type Resource struct {
+	tfbase.ResourceBase
+	Kind *Kind
+}
+
+// NewResource returns the resource of that name, for guests that can be adopted.
+func NewResource(name string, k *Kind) Resource {
+	// An adopted guest has no uid until the apply that writes its marker.
+	return Resource{tfbase.ResourceBase{Name: name, MutableIdentity: true}, k}
+}
+
+// IdentitySchema describes what identifies the guest: never its node or its
+// cluster, which may change.
+func (r *Resource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
+	resp.IdentitySchema = identityschema.Schema{Attributes: map[string]identityschema.Attribute{
+		"vmid": identityschema.Int64Attribute{RequiredForImport: true, Description: "The guest's VMID."},
+		"uid":  identityschema.StringAttribute{OptionalForImport: true, Description: "The random id in the guest's marker, or `adopt` to adopt an unmanaged guest."},
+	}}
+}
+
+func (r *Resource) defaults() tfbase.Defaults {
+	if r.Data == nil {
+		return tfbase.Defaults{}
+	}
+	return r.Data.Defaults
+}
+
+// Stopping is how the guest is to be stopped.
+func Stopping(d settings.Document) (timeout time.Duration, force bool) {
+	attributes := settings.Fields(d.Values["stop"])
+	// The validator has read it before; an import's default is fine too.
+	timeout, err := time.ParseDuration(settings.TextOf(attributes["shutdown_timeout"]))
+	if err != nil {
+		timeout = time.Minute
+	}
+	flag, known := attributes["force"].(types.Bool)
+	return timeout, !known || flag.IsNull() || flag.ValueBool()
+}
+
+func warn(diags *diag.Diagnostics, summary string, warnings []string) {
+	if len(warnings) > 0 {
+		diags.AddWarning(summary, strings.Join(warnings, "\n"))
+	}
+}

@@ -1,0 +1,159 @@
+package guests
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/privileges"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// restoreFrom is the attribute that names the backup which a guest is made from.
+const restoreFrom = "restore_from"
+
+// RestoreFrom is the attribute of that name; instead is what it takes the place of.
+func RestoreFrom(kind proxmox.Kind, instead string) schema.Attribute {
+	return schema.StringAttribute{
+		Optional: true, Computed: true,
+		MarkdownDescription: fmt.Sprintf("The backup to restore the %[1]s from: a volume id that its node can read, such as `%[2]s`. "+
+			"It takes precedence over %[3]s, which may stay configured. "+
+			"The restored guest gets its own MAC addresses and `uid`, so it can run beside the original; settings that are not configured come from the backup. "+
+			"%[4]s Removing it changes nothing, and setting it on an imported guest does not force replacement.",
+			kind, map[proxmox.Kind]string{
+				proxmox.KindVM: "local:backup/vzdump-qemu-110-2026_01_31-02_00_00.vma.zst", proxmox.KindContainer: "local:backup/vzdump-lxc-110-2026_01_31-02_00_00.tar.zst",
+			}[kind], instead, Recreates(kind.String())),
+	}
+}
+
+// IsRestored reports whether a guest was, or is to be, made from a backup.
+func IsRestored(d settings.Document) bool { return !settings.IsNull(d.Values[restoreFrom]) }
+
+// PlanRestore plans the backup that the guest is made from, which matters only then. known
+// is whether the state says what it was made from, as it does unless it was imported.
+func (d *Draft) PlanRestore(known bool) {
+	config, here := d.Config.Values[restoreFrom], settings.At(restoreFrom)
+	switch {
+	case d.Creates():
+		d.Plan.Values[restoreFrom] = config
+	case settings.IsNull(config), d.Undecided(config):
+	default:
+		d.Plan.Values[restoreFrom] = config
+		if config.Equal(d.State.Values[restoreFrom]) {
+			return
+		}
+		if known || IsRestored(d.State) {
+			d.Replaces.Append(here)
+			return
+		}
+		if d.State.Provisioned() {
+			d.Diags.AddAttributeWarning(here, fmt.Sprintf("%s %d is not restored: it was imported", d.Kind.title(), d.State.Integer("vmid")),
+				"The source of an imported guest is unknown, so this apply only records the backup in the state. "+
+					"To recreate the guest from the backup, run terraform apply with -replace and its address.")
+		}
+	}
+}
+
+// CheckBackup checks the backup that a new guest is made from, and reads what the guest in
+// it has. storage is for the volumes, "" for where those of the backup were. It returns nil
+// after an error, and while the backup is not known.
+func (c *Checker) CheckBackup(ctx context.Context, storage string) *proxmox.GuestConfig {
+	d, here := c.draft, settings.At(restoreFrom)
+	if !c.CheckNodeOfNew(ctx) || !settings.IsKnown(d.Config.Values[restoreFrom]) {
+		return nil
+	}
+	volid := d.Config.Text(restoreFrom)
+	if kind := proxmox.KindOf(volid); kind != d.Kind.Kind {
+		found := fmt.Sprintf("%q is not a backup", volid)
+		if kind != "" {
+			found = fmt.Sprintf("%s is the backup of a %s", volid, kind)
+		}
+		d.Diags.AddAttributeError(here, found, fmt.Sprintf("Set restore_from to the volume id of a backup of a %s. The data source proxmox_backups lists them.", d.Kind))
+		return nil
+	}
+	if !c.can(ctx, c.useOfBackup(volid)) {
+		return nil
+	}
+	backup, err := c.Client.Storage.BackupConfig(ctx, c.Node, volid)
+	if err != nil {
+		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("read the backup %s on node %s", volid, c.Node), err)
+		return nil
+	}
+	if backup.Template() {
+		d.Diags.AddAttributeError(here, volid+" is the backup of a template", "Restoring it would create a template. Restore it in Proxmox VE, and clone the result.")
+		return nil
+	}
+	if storage == "" {
+		c.checkOrigins(ctx, backup)
+	}
+	return backup
+}
+
+// checkOrigins checks that the storages of the guest in a backup are there still.
+func (c *Checker) checkOrigins(ctx context.Context, backup *proxmox.GuestConfig) {
+	storages, err := c.Client.View.Storages(ctx, c.Node)
+	if err != nil {
+		c.ExplainNode(ctx, err)
+		return
+	}
+	names := map[string]bool{codec.ParseMount(backup.Get("rootfs")).Storage(): true}
+	for _, disk := range backup.Disks() {
+		names[disk.Storage()] = true
+	}
+	delete(names, "")
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		tfbase.FindStorage(ctx, c.Client, storages, c.Node, name, c.draft.Kind.Content, settings.At(restoreFrom), c.draft.Diags)
+	}
+}
+
+// WarnLacking warns of volumes that are configured and not in the backup.
+func (c *Checker) WarnLacking(slots []string) {
+	if len(slots) > 0 {
+		c.draft.Diags.AddAttributeWarning(settings.At(restoreFrom), "The backup has no data for "+strings.Join(slots, ", "),
+			"It was excluded from the backup, or added later. It is created empty.")
+	}
+}
+
+// useOfBackup is what making a guest from a backup takes.
+func (c *Checker) useOfBackup(volid string) tfbase.Use {
+	kind := c.draft.Kind
+	storage, _, _ := codec.SplitVolID(volid)
+	return tfbase.Use{
+		Capability: kind.capability("restore"), Action: fmt.Sprintf("restore the %s from its backup", kind),
+		Scope: privileges.Scope{"backup": {storage}, "source": {proxmox.OwnerOf(volid)}},
+	}
+}
+
+// Restore makes the guest from its backup. A description that is not configured is the
+// backup's, without the marker of the guest that was backed up. storage is for the
+// volumes, "" for where those of the backup were.
+func (a *Apply) Restore(ctx context.Context, storage string) error {
+	node, volid := a.Plan.Text("node"), a.Plan.Text(restoreFrom)
+	backup, err := a.Client.Storage.BackupConfig(ctx, node, volid)
+	if err != nil {
+		return fmt.Errorf("read the backup %s: %w", volid, err)
+	}
+	description := a.Plan.Text("description")
+	if settings.IsNull(a.Config.Values["description"]) {
+		description = codec.SplitDescription(backup.Description())
+	}
+	if a.Kind.Kind == proxmox.KindContainer {
+		// PVE's default is "local", wherever the container was.
+		storage = cmp.Or(storage, codec.ParseMount(backup.Get("rootfs")).Storage())
+	}
+	return a.Take(lifecycle.Restore(ctx, a.Client, lifecycle.RestoreSpec{
+		Kind: a.Kind.Kind, Node: node, Archive: volid, Storage: storage, Pool: a.Pool(),
+		Name: a.Plan.Text(a.Kind.NameAttribute), Description: description,
+		UID: codec.NewUID(), VMID: a.Plan.Integer("vmid"), Progress: a.Progress(ctx),
+	}))
+}

@@ -1,0 +1,257 @@
+package guests
+
+import (
+	"fmt"
+	"maps"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/tfbase/computed"
+	"terraform-provider-proxmox/internal/tfbase/validators"
+)
+
+// The powers of a guest.
+const (
+	PowerRunning = string(lifecycle.PowerRunning)
+	PowerStopped = string(lifecycle.PowerStopped)
+	PowerPaused  = string(lifecycle.PowerPaused)
+)
+
+// StatusGone is the status of a guest that somebody else destroyed and that left
+// something which goes with its resource.
+const StatusGone = "gone"
+
+// Words of the settings that all guests have.
+const (
+	rebootNever    = "never"
+	rebootAuto     = "auto"
+	unknownRefuse  = "refuse"
+	unknownDestroy = "destroy"
+	removalDetach  = "detach"
+	removalDestroy = "destroy"
+)
+
+// Words are what the attributes that all guests have say of a kind.
+type Words struct {
+	// Kind is "VM" or "container".
+	Kind string
+	// Made says how a guest is made, in participles.
+	Made string
+	// MadeOn is where one is made that configures no node.
+	MadeOn string
+	// Moves says how one gets to another node.
+	Moves string
+}
+
+// Recreates returns the sentence for the description of an attribute that
+// forces replacement. The noun is "VM", "container" or "template".
+func Recreates(noun string) string {
+	return "Changing this destroys and recreates the " + noun + "."
+}
+
+// Attributes are those of all guests that are no settings of theirs: where a guest
+// is, and what is found out about it.
+func Attributes(w Words) map[string]schema.Attribute {
+	attributes := around.Attributes()
+	maps.Copy(attributes, map[string]schema.Attribute{
+		"vmid": schema.Int64Attribute{
+			Optional: true, Computed: true, Validators: []validator.Int64{validators.VMID()},
+			MarkdownDescription: "The guest's VMID, inside the provider's `vmid_range`. Defaults to the next unused one. " + Recreates(w.Kind),
+		},
+		"node": schema.StringAttribute{
+			Optional: true, Computed: true, Validators: []validator.String{validators.NodeName()},
+			MarkdownDescription: fmt.Sprintf("The node to create the guest on. Defaults to %s. "+
+				"If the guest is on another node that is not in `allowed_nodes`, an apply migrates it to this one, %s. Migration requires `VM.Migrate`.", w.MadeOn, w.Moves),
+		},
+		"allowed_nodes": schema.SetAttribute{
+			Optional: true, ElementType: types.StringType,
+			Validators: []validator.Set{setvalidator.SizeAtLeast(1), setvalidator.ValueStringsAre(validators.NodeName())},
+			MarkdownDescription: fmt.Sprintf("The nodes that the %s may run on. A migration between them, by HA or an operator, causes no diff; "+
+				"`node` then only selects where it is created.", w.Kind),
+		},
+		placementName: placementAttribute(w.Kind),
+		"pool": schema.StringAttribute{
+			Optional: true, Computed: true, Validators: []validator.String{validators.PoolName()},
+			MarkdownDescription: "The guest's resource pool. Defaults to the provider's `defaults.pool` at creation. " +
+				"Changing this moves the guest, running or not, and requires `Pool.Allocate` on both pools. Removing it leaves the guest in its pool.",
+		},
+		"uid": computed.String("The random id in the guest's marker, the line in its notes that proves that this resource owns it."),
+		"provisioned": schema.BoolAttribute{
+			Computed: true, MarkdownDescription: fmt.Sprintf("Whether the guest is fully provisioned: %s. While this is `false`, the next apply resumes the work.", w.Made),
+		},
+		"marked": computed.Bool("Whether the guest's notes contain its marker. A guest without it stays in the state but is not changed; see `restore_marker`."),
+		settings.AppliedName: computed.String("Internal bookkeeping: the settings last applied from the configuration, " +
+			"which are reset to PVE's default when removed from it, and the slots of the volumes that are destroyed with the guest."),
+		"addresses": schema.MapNestedAttribute{
+			Computed: true, MarkdownDescription: "The addresses of all network devices, by slot, configured here or not.",
+			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
+				"mac":  computed.String("The device's MAC address."),
+				"ipv4": computed.StringList("Its IPv4 addresses, without prefix length, the configured one first."),
+				"ipv6": computed.StringList("Its IPv6 addresses, without prefix length, the configured one first."),
+			}},
+		},
+		macAddresses:      computed.StringMap(Deprecated("`addresses[slot].mac`") + "The MAC address of each network device, by slot."),
+		"ipv4_address":    computed.String("The first IPv4 address in `addresses`, or null."),
+		"ipv6_address":    computed.String("The first IPv6 address in `addresses`, or null."),
+		"reboot_required": computed.StringSet("The PVE configuration keys with pending changes, which take effect at the guest's next start."),
+	})
+	return attributes
+}
+
+// Description is the setting of that name.
+func Description(kind string) settings.Setting {
+	return settings.Setting{
+		Name: "description", Key: "description", Place: settings.Whole{}, Live: settings.AtOnce,
+		// PVE cuts what is blank at its end.
+		Form: settings.Text{Fold: func(text string) string { return strings.TrimRight(text, " \t\r\n") }},
+		Doc: fmt.Sprintf("The %s's notes, in Markdown. The provider adds its marker line (`terraform-proxmox-uid=…`), "+
+			"which is not shown here but counts towards PVE's limit of 8,192 characters.", kind),
+	}
+}
+
+// Tags is the setting of that name.
+func Tags(kind string) settings.Setting {
+	return settings.Setting{
+		Name: "tags", Key: "tags", Place: settings.Whole{}, Live: settings.AtOnce,
+		Form: settings.TextSet{Spelling: settings.TagList, Validators: []validator.Set{setvalidator.ValueStringsAre(validators.Tag())}},
+		Doc:  fmt.Sprintf("The %s's tags. Case is ignored, unless the cluster's `tag-style` is case-sensitive.", kind),
+	}
+}
+
+// VLAN is the form of a network device's VLAN.
+var VLAN = settings.Integer{Least: 1, Most: 4094, Instead: "For no VLAN, omit it or set it to null."}
+
+// OnBoot is the setting of that name.
+func OnBoot(kind string) settings.Setting {
+	return settings.Setting{
+		Name: "on_boot", Key: "onboot", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Live: settings.AtOnce,
+		Doc: fmt.Sprintf("Whether the %s starts when its node boots.", kind),
+	}
+}
+
+// Protection is the setting of that name; what is what cannot be destroyed.
+func Protection(what string) settings.Setting {
+	return settings.Setting{
+		Name: "protection", Key: "protection", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Live: settings.AtOnce,
+		Doc: fmt.Sprintf("Whether to protect %s from deletion.", what),
+	}
+}
+
+// HookScript is the setting of that name.
+func HookScript(doc string) settings.Setting {
+	return settings.Setting{
+		Name: "hook_script", Key: "hookscript", Place: settings.Whole{}, Live: settings.AtOnce, Root: settings.Always,
+		Form: settings.Text{
+			Stored: settings.OneLine | settings.ASCII, Validators: []validator.String{stringvalidator.LengthAtLeast(1)},
+			Formats: []settings.Format{settings.Matching(`[A-Za-z][\w.-]*:.*\S`, `the volume id of a snippet, such as "local:snippets/hook.sh"`)},
+		},
+		Doc: doc,
+	}
+}
+
+// OnRemoval is the setting of that name.
+func OnRemoval(doc string) settings.Setting {
+	return settings.Setting{
+		Name: "on_removal", Source: settings.Local, Absent: types.StringValue(removalDetach), Form: settings.Choice(removalDetach, removalDestroy), Doc: doc,
+	}
+}
+
+// DestroysOnRemoval reports whether the volume of a device goes with it.
+func DestroysOnRemoval(device attr.Value) bool {
+	return settings.TextOf(settings.Fields(device)["on_removal"]) == removalDestroy
+}
+
+// Reboot is the setting of that name.
+func Reboot(kind string) settings.Setting {
+	return settings.Setting{
+		Name: "reboot", Source: settings.Local, Absent: types.StringValue(rebootNever), Form: settings.Choice(rebootNever, rebootAuto),
+		Doc: fmt.Sprintf("Whether an update may reboot a running %s to apply pending changes. "+
+			"With `never`, `reboot_required` lists them; with `auto`, the plan announces the reboot.", kind),
+	}
+}
+
+// EnforcePower is the setting of that name.
+func EnforcePower(kind string) settings.Setting {
+	return settings.Setting{
+		Name: "enforce_power", Source: settings.Local, Absent: types.BoolValue(false), Form: settings.Boolean{},
+		Doc: fmt.Sprintf("Whether every apply restores the configured `power` after the %[1]s was started or stopped outside Terraform. "+
+			"Otherwise `power` acts only when its value changes, so that a fenced %[1]s is not started again.", kind),
+	}
+}
+
+// RestoreMarker is the setting of that name; birthmark is what the guest is known
+// by without a marker.
+func RestoreMarker(kind, birthmark string) settings.Setting {
+	return settings.Setting{
+		Name: "restore_marker", Source: settings.Local, Absent: types.BoolValue(false), Form: settings.Boolean{},
+		Doc: fmt.Sprintf("Whether the next apply rewrites the marker if its line was deleted from the notes. The %s is then identified by its %s.", kind, birthmark),
+	}
+}
+
+// StopGroup says how a guest is stopped; whose is what has to shut down.
+func StopGroup(kind, whose string) *settings.Group {
+	return &settings.Group{
+		Name: "stop", Doc: fmt.Sprintf("How the %s is stopped.", kind),
+		Settings: []settings.Setting{
+			{
+				Name: "shutdown_timeout", Source: settings.Local, Absent: types.StringValue("60s"),
+				Form: settings.Text{Validators: []validator.String{validators.Duration()}},
+				Doc:  fmt.Sprintf("How long to wait for %s to shut down. `0s` stops it immediately.", whose),
+			},
+			{
+				Name: "force", Source: settings.Local, Absent: types.BoolValue(true), Form: settings.Boolean{},
+				Doc: "Whether to force a stop when the shutdown times out. Otherwise the timeout is an error.",
+			},
+		},
+	}
+}
+
+// OnDestroyGroup says what goes with a guest; when says at what occasions, unknown
+// what the disks are that nobody here knows of.
+func OnDestroyGroup(kind, when, unknown string) *settings.Group {
+	return &settings.Group{
+		Name: "on_destroy",
+		Doc:  fmt.Sprintf("What is deleted with the %s when it is %s. A destroy reads these options from the state, so apply a change to them first.", kind, when),
+		Settings: []settings.Setting{
+			{
+				Name: "unknown_disks", Source: settings.Local, Absent: types.StringValue(unknownRefuse), Form: settings.Choice(unknownRefuse, unknownDestroy),
+				Doc: fmt.Sprintf("%s: `refuse` fails with a list of them and destroys nothing; `destroy` deletes them with the %s.", unknown, kind),
+			},
+			{
+				Name: "unreferenced_disks", Source: settings.Local, Absent: types.BoolValue(false), Form: settings.Boolean{},
+				Doc: fmt.Sprintf("Whether to also delete volumes that have the %s's VMID but are not referenced in its PVE configuration.", kind),
+			},
+			{
+				Name: "purge", Source: settings.Local, Absent: types.BoolValue(false), Form: settings.Boolean{},
+				Doc: fmt.Sprintf("Whether to remove the %[1]s from HA, replication and backup jobs. Its own `ha` and `replication` are always removed. "+
+					"Without this, destroying a %[1]s fails if it has HA or replication that is not configured here.", kind),
+			},
+		},
+	}
+}
+
+// StartupGroup says when a guest starts with its node; change tells users what a
+// change needs, and uses say it of the token.
+func StartupGroup(kind, change string, uses ...settings.Use) *settings.Group {
+	turn := func(name, property, doc string) settings.Setting {
+		return settings.Setting{
+			Name: name, Key: "startup", Place: settings.Prop{Name: property, Bare: property == "order"}, Form: settings.Integer{}, Live: settings.AtOnce, Doc: doc,
+		}
+	}
+	return &settings.Group{
+		Name: "startup", Uses: uses, Doc: strings.TrimSpace(fmt.Sprintf("The %s's place in the startup and shutdown order of its node. %s", kind, change)),
+		Settings: []settings.Setting{
+			turn("order", "order", fmt.Sprintf("The %s's position in the startup order; shutdown is in reverse. Guests without one start last.", kind)),
+			turn("up_seconds", "up", fmt.Sprintf("The delay between the %s's start and the next guest's, in seconds.", kind)),
+			turn("down_seconds", "down", fmt.Sprintf("The %s's shutdown timeout when the node shuts down, in seconds.", kind)),
+		},
+	}
+}

@@ -1,0 +1,348 @@
+// Package objects is the table of what stands around guests: pools, users, rules, storages …
+// PVE keeps them in lists that are all alike. A row says where one is and what it has;
+// schema, plan, create, read, update, delete, import and list resource follow.
+package objects
+
+import (
+	"context"
+	"maps"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+)
+
+// Kind describes one kind of object. Only Name, Noun, Doc, ID, Settings and its paths are
+// required; a nil function does nothing.
+//
+// An object is identified by its name alone: PVE shows comments in lists, where people would
+// read a marker. An existing object is taken over only by an import, and none is deleted that
+// has changed since it was last read.
+type Kind struct {
+	// Name is the resource type without the provider's prefix: "pool".
+	Name string
+	// Noun is what messages call one, before its id: "pool", "certificate of node".
+	Noun string
+	// Plural is the data source that lists all, without the prefix: "pools"; "" is none.
+	Plural string
+	Doc    string
+	// ID is the import id, with attributes in braces: "{user_id}!{name}".
+	ID string
+	// Settings are the attributes. Those of the ID are required and fixed.
+	Settings settings.Group
+	// Types are the groups of Settings that exclude each other, such as "nfs" and "cifs" of a
+	// storage. PVE's key for it is "type".
+	Types []string
+	// Versions are those of PVE that have such objects.
+	Versions Versions
+	// Scopes names, for each kind of [privileges.Scope], the attribute that holds the object on
+	// which privileges are needed. The privileges are the capability of the kind's Name.
+	Scopes map[string]string
+
+	// Where the objects are: at List and Item, in Sections, or behind Calls.
+
+	// List is the path of all, and Item that of one.
+	List, Item proxmox.ObjectPath
+	// CreatePath is where one is created, if not at List.
+	CreatePath proxmox.ObjectPath
+	// In is the path of the parent object. Without the parent, PVE denies access to Item.
+	In proxmox.ObjectPath
+	// Query makes the list return all attributes.
+	Query url.Values
+	// Lookup says when Item is read instead of List.
+	Lookup Lookup
+	// Sections are where an object is that always exists, such as the options of the cluster.
+	// Only its configured attributes are read and changed.
+	Sections []Section
+	// Calls replace the standard requests.
+	Calls *Calls
+
+	// How PVE takes changes.
+
+	// PutOnly objects are entries without a path of their own: PUT adds one, and removes it with delete=1.
+	PutOnly bool
+	// UnsetByEmpty objects have no parameter "delete": an empty value unsets a key.
+	UnsetByEmpty bool
+	// HasDigest objects send their digest with an update, so that no concurrent change is lost.
+	HasDigest bool
+	// Always are keys that PVE requires in every update.
+	Always []string
+	// RepeatedKeys are sent once for each line of their value.
+	RepeatedKeys []string
+	// Tasks are the types of tasks that changes run in. After a lost response they are awaited
+	// before the object is read.
+	Tasks []string
+	// ShrinkingSets are attributes from which PVE removes what is deleted, maybe in the same run:
+	// groups from their users, guests from their rules.
+	ShrinkingSets []string
+	// Guests returns the sorted ids of the guests with which PVE deletes the object, or a part of
+	// it. It is restored when one of them is replaced.
+	Guests func(settings.Document) []int
+
+	// Reading.
+
+	// Parts returns the objects in an entry of the list, such as the tokens of a user, in place of Decode.
+	Parts func(proxmox.Object) []proxmox.Object
+	// Decode turns an object of a response into the keys of the Settings.
+	Decode func(proxmox.Object)
+	// Reconcile corrects what was found by what is known of the object, where a response is
+	// incomplete or ambiguous.
+	Reconcile func(known settings.Document, found proxmox.Object)
+	// HideInQuery reports whether `terraform query` leaves an object out.
+	HideInQuery func(proxmox.Object) bool
+	// Inspect warns of an object that exists and cannot work. It runs after each creation, update
+	// and refresh, with the State and no Plan.
+	Inspect func(context.Context, *Change)
+
+	// Planning, in this order.
+
+	// Validate checks a configuration without the cluster.
+	Validate func(config settings.Document, diags *diag.Diagnostics)
+	// Adjust corrects the plan of an existing object where that needs the cluster.
+	Adjust func(context.Context, *Change)
+	// Check finds what would fail in the apply.
+	Check func(context.Context, *Change)
+	// Deletion checks an object that is destroyed or replaced.
+	Deletion Deletion
+
+	// Applying, in this order.
+
+	// Encode changes the parameters of a request before it is sent.
+	Encode func(ctx context.Context, client *proxmox.Client, params url.Values) error
+	// UpdateApart sends the part of an update that has its own request, and removes it from the parameters.
+	UpdateApart func(ctx context.Context, client *proxmox.Client, names map[string]string, params url.Values) error
+	// After finishes each change, where PVE does not by itself.
+	After func(ctx context.Context, client *proxmox.Client, object settings.Document) error
+	// KeepResponse saves what PVE returns only at creation. If that response is lost, the object is recreated.
+	KeepResponse func(object settings.Document, response proxmox.Object) error
+}
+
+// Versions are major versions of PVE; 0 is no limit.
+type Versions struct {
+	Since, Until int
+	// Instead is a sentence on what to use with other versions.
+	Instead string
+}
+
+// Lookup says which path an object is read from.
+type Lookup int
+
+const (
+	// InList reads the list, and the item only of an object that the list lacks.
+	InList Lookup = iota
+	// ItemOnChange reads the list in a refresh only: it may be long, or lack the digest.
+	ItemOnChange
+	// ItemAlways is for lists that lack attributes.
+	ItemAlways
+)
+
+// shortNoun is the noun without the words that lead to the id.
+func (k *Kind) shortNoun() string {
+	noun, _, _ := strings.Cut(k.Noun, " of ")
+	return noun
+}
+
+// withArticle is the noun after "a" or "an". The nouns in capitals are spelled out, USB and PCI with a consonant.
+func (k *Kind) withArticle() string {
+	if strings.ContainsAny(k.Noun[:1], "AHS") {
+		return "an " + k.shortNoun()
+	}
+	return "a " + k.shortNoun()
+}
+
+func (k *Kind) plural() string {
+	if stem, cut := strings.CutSuffix(k.shortNoun(), "ry"); cut {
+		return stem + "ries"
+	}
+	return k.shortNoun() + "s"
+}
+
+// Change is what a plan is about to do with one object.
+type Change struct {
+	Client *proxmox.Client
+	// State is what there is, without values where the object is yet to be made; Plan what
+	// there will be, without values where it is to be deleted.
+	State, Plan settings.Document
+	// Config is the configuration of a plan, which alone has the write-only values.
+	Config settings.Document
+	Diags  *diag.Diagnostics
+	// Deletes is set where the object of the State is destroyed or replaced.
+	Deletes bool
+
+	kind *Kind
+	// found is the object as it was read a moment ago; nil where it was not.
+	found proxmox.Object
+	// reapplies is set where the object is only restored for a guest that is replaced.
+	reapplies bool
+}
+
+// placeholder is an attribute in an ID.
+var placeholder = regexp.MustCompile(`\{(\w+)\}`)
+
+// IDNames are the attributes that identify an object.
+func (k *Kind) IDNames() []string {
+	var names []string
+	for _, found := range placeholder.FindAllStringSubmatch(k.ID, -1) {
+		names = append(names, found[1])
+	}
+	return names
+}
+
+// id is how the object of a document is named in an import; "" where that is not known yet.
+func (k *Kind) id(d settings.Document) string {
+	id := k.ID
+	for _, name := range k.IDNames() {
+		text := d.Text(name)
+		if text == "" {
+			return ""
+		}
+		id = strings.Replace(id, "{"+name+"}", text, 1)
+	}
+	return id
+}
+
+// quoted is a placeholder as a regular expression has it.
+var quoted = regexp.MustCompile(`\\\{\w+\\\}`)
+
+// parseID finds the identifying attributes in the id of an import.
+func (k *Kind) parseID(id string) (values map[string]string, ok bool) {
+	form := quoted.ReplaceAllString(regexp.QuoteMeta(k.ID), "(.+?)")
+	form = strings.Replace(form, "(.+?)!", "(.+)!", 1) // The id of a user may hold one, too.
+	found := regexp.MustCompile("^" + form + "$").FindStringSubmatch(id)
+	if found == nil {
+		return nil, false
+	}
+	values = map[string]string{}
+	for i, name := range k.IDNames() {
+		values[name] = found[i+1]
+	}
+	return values, true
+}
+
+// names are the keys of PVE that name the object of a document.
+func (k *Kind) names(d settings.Document) map[string]string {
+	names, identifying := map[string]string{}, k.IDNames()
+	for i := range k.Settings.Settings {
+		if s := &k.Settings.Settings[i]; slices.Contains(identifying, s.Name) {
+			names[s.Key] = s.Form.Print(d.Values[s.Name])
+		}
+	}
+	if strings.Contains(string(k.Item), "{type}") && k.typeOf(d) != "" {
+		names["type"] = k.typeOf(d)
+	}
+	return names
+}
+
+// find looks for an object. A refresh takes the lists that all share; what is to be changed
+// is looked at anew. It is not there only where PVE says so: a list leaves out what the
+// token may not see.
+func (k *Kind) find(ctx context.Context, client *proxmox.Client, d settings.Document, refresh bool) (found proxmox.Object, there bool, err error) {
+	if k.Sections != nil {
+		return k.gather(ctx, client, k.names(d), k.keysOf(d), refresh)
+	}
+	names := k.names(d)
+	if k.Calls != nil {
+		all, err := k.Calls.Read(ctx, client, names, refresh)
+		found, there = k.among(all, names)
+		return found, there, err
+	}
+	if k.List != "" && (k.Lookup == InList || k.Lookup == ItemOnChange && refresh) {
+		found, there, err = k.inList(ctx, client, names, refresh)
+		if err != nil && !apierrors.IsNotFound(err) {
+			return nil, false, err
+		}
+		if there || k.PutOnly || k.Item == k.List {
+			return found, there, nil
+		}
+	}
+	if strings.Contains(string(k.Item), "{type}") && names["type"] == "" {
+		all, err := client.Objects.Read(ctx, k.List, names, nil) // An import names no type.
+		entry, listed := k.among(all, names)
+		if err != nil || !listed {
+			return nil, false, err
+		}
+		names["type"] = entry["type"]
+	}
+	all, err := client.Objects.Read(ctx, k.Item, names, nil)
+	if apierrors.IsPermission(err) && k.In != "" {
+		if _, outer := client.Objects.Read(ctx, k.In, names, nil); apierrors.IsNotFound(outer) {
+			err = outer
+		}
+	}
+	if apierrors.IsNotFound(err) {
+		return nil, false, nil
+	}
+	if err != nil {
+		return nil, false, err
+	}
+	if len(all) == 1 {
+		maps.Copy(all[0], names) // PVE need not repeat what it was asked for.
+	}
+	found, there = k.among(all, names)
+	return found, there, nil
+}
+
+// among finds the object of the names.
+func (k *Kind) among(all []proxmox.Object, names map[string]string) (proxmox.Object, bool) {
+	for _, each := range all {
+		for _, object := range k.parts(each) {
+			if has(object, names) {
+				return object, true
+			}
+		}
+	}
+	return nil, false
+}
+
+func has(object proxmox.Object, names map[string]string) bool {
+	for key, name := range names {
+		if object[key] != name {
+			return false
+		}
+	}
+	return true
+}
+
+// parts are the objects in an entry of a list, with the keys of the settings.
+func (k *Kind) parts(entry proxmox.Object) []proxmox.Object {
+	if k.Parts != nil {
+		return k.Parts(entry)
+	}
+	return []proxmox.Object{k.see(entry)}
+}
+
+// see is an entry of a list with the keys of the settings.
+func (k *Kind) see(entry proxmox.Object) proxmox.Object {
+	if k.Decode == nil {
+		return entry
+	}
+	entry = maps.Clone(entry)
+	k.Decode(entry)
+	return entry
+}
+
+// read puts what PVE says of an object into its document; after an import with what PVE has
+// filled in by itself.
+func (k *Kind) read(d settings.Document, found proxmox.Object, imported bool, diags *diag.Diagnostics) settings.Document {
+	if k.Reconcile != nil {
+		found = maps.Clone(found)
+		k.Reconcile(d, found)
+	}
+	reader := settings.Reader{Values: found, Purpose: settings.Owning, Filled: imported}
+	if k.Sections != nil {
+		reader.Purpose = settings.Refreshing
+	}
+	d = d.Clone()
+	d.Put(reader.Object(&k.Settings, "", d.Object()))
+	k.onlyType(d, found)
+	if err := reader.Err(); err != nil {
+		diags.AddError("Cannot read "+k.called(d)+": unexpected value in the response of Proxmox VE", err.Error())
+	}
+	return d
+}

@@ -1,0 +1,64 @@
+package objects
+
+import (
+	"context"
+
+	"github.com/hashicorp/terraform-plugin-framework/list"
+	"github.com/hashicorp/terraform-plugin-framework/list/schema"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/listing"
+)
+
+var _ list.ListResourceWithConfigure = (*List)(nil)
+
+// List is the list resource of a kind of objects.
+type List struct{ Resource }
+
+// ListResourceConfigSchema describes what can be asked for.
+func (l *List) ListResourceConfigSchema(_ context.Context, _ list.ListResourceSchemaRequest, resp *list.ListResourceSchemaResponse) {
+	resp.Schema = schema.Schema{MarkdownDescription: "Lists all that the token can see.\n\nNothing marks one as managed by Terraform: import only those that are yours."}
+}
+
+// List lists the objects.
+func (l *List) List(ctx context.Context, req list.ListRequest, stream *list.ListResultsStream) {
+	client := listing.Open(ctx, req, stream, &l.ResourceBase, &struct{}{})
+	if client == nil {
+		return
+	}
+	search := listing.Search{
+		Kind: &l.Resource, Doing: "list " + l.Kind.plural(), Timeout: l.Data.Timeouts.Read,
+		Candidates: func(ctx context.Context) ([]listing.Candidate, error) { return l.Kind.candidates(ctx, client) },
+	}
+	search.Into(ctx, req, stream)
+}
+
+func (k *Kind) candidates(ctx context.Context, client *proxmox.Client) ([]listing.Candidate, error) {
+	all, err := k.all(ctx, client)
+	var candidates []listing.Candidate
+	for _, each := range all {
+		if k.HideInQuery != nil && k.HideInQuery(each) {
+			continue
+		}
+		reader := settings.Reader{Values: each, Purpose: settings.Owning}
+		d := settings.Document{Values: settings.Fields(reader.Object(&k.Settings, "", nil))}
+		candidates = append(candidates, func(context.Context) (*listing.Item, error) {
+			return &listing.Item{Name: k.id(d), Identity: k.identity(d)}, nil
+		})
+	}
+	return candidates, err
+}
+
+// all are the objects that the token may see.
+func (k *Kind) all(ctx context.Context, client *proxmox.Client) ([]proxmox.Object, error) {
+	if k.Calls != nil {
+		return k.Calls.Read(ctx, client, nil, true)
+	}
+	entries, err := client.View.List(ctx, k.List, nil, k.Query)
+	var all []proxmox.Object
+	for _, each := range entries {
+		all = append(all, k.parts(each)...)
+	}
+	return all, err
+}

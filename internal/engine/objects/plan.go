@@ -1,0 +1,177 @@
+package objects
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/privileges"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// privateHeld keeps which object a resource has, while it is planned anew in its own place.
+const privateHeld = "held"
+
+// ModifyPlan plans the object: what is configured, and nothing else. A plan that changes
+// nothing makes no call.
+func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	change := Change{State: settings.Load(ctx, req.State, &resp.Diagnostics), Diags: &resp.Diagnostics, kind: r.Kind}
+	config := settings.Load(ctx, req.Config, &resp.Diagnostics)
+	if resp.Diagnostics.HasError() {
+		return
+	}
+	if req.Plan.Raw.IsNull() {
+		change.Deletes = true
+		r.NoteDestroyed(r.Kind.Name, r.Kind.id(change.State))
+		r.check(ctx, &change)
+		return
+	}
+	r.Kind.Settings.CheckTexts(config, change.State, &resp.Diagnostics)
+	change.Config, change.Plan = config, config.Clone()
+	planner := settings.Planner{Applied: r.Kind.owned(change.State)}
+	change.Plan.Put(planner.Object(&r.Kind.Settings, path.Empty(), config.Object(), change.State.Object()))
+	if r.Kind.Adjust != nil && change.State.Exists() && r.Ready() {
+		change.Client = r.Client(change.Diags)
+		r.Kind.Adjust(ctx, &change)
+	}
+	change.reapplies = r.planReapply(req, &change)
+	change.Plan.Save(ctx, &resp.Plan.Raw, &resp.Diagnostics)
+	if change.State.Exists() {
+		resp.RequiresReplace = append(resp.RequiresReplace, replaced(&r.Kind.Settings, path.Empty(), r.Kind.Types, change.Plan.Values, change.State.Values)...)
+		change.Deletes = len(resp.RequiresReplace) > 0
+	}
+	held, _ := tfbase.GetPrivate[string](ctx, req.Private, privateHeld, &resp.Diagnostics)
+	if change.State.Exists() {
+		held = r.Kind.id(change.State)
+		tfbase.SetPrivate(ctx, resp.Private, privateHeld, held, &resp.Diagnostics)
+	}
+	if r.Kind.Deletion.allows(change.Plan) && !change.State.Exists() {
+		tfbase.SetPrivate(ctx, resp.Private, privateAllowed, true, &resp.Diagnostics)
+	}
+	if change.State.Exists() && len(differing(change.Plan, change.State))+len(differing(change.State, change.Plan)) == 0 {
+		return
+	}
+	r.check(ctx, &change)
+	switch {
+	case change.State.Exists():
+	case held == r.Kind.id(change.Plan):
+		r.checkForcedReplacement(ctx, &change)
+	default:
+		r.checkNew(ctx, &change)
+	}
+}
+
+// check looks whether the cluster knows such objects, the token may change them, and what
+// else is known to be wrong.
+func (r *Resource) check(ctx context.Context, change *Change) {
+	if !r.Ready() || !r.Data.RequireQuorum(ctx, change.Diags) {
+		return
+	}
+	change.Client = r.Client(change.Diags)
+	if r.Kind.Versions.Since+r.Kind.Versions.Until > 0 && !r.isKnown(ctx, change) {
+		return
+	}
+	object := change.Plan
+	if !object.Exists() {
+		object = change.State
+	}
+	if !r.Kind.mayChange(ctx, change, object) {
+		return
+	}
+	r.Kind.checkVersions(ctx, change)
+	if r.Kind.Check != nil && !change.reapplies {
+		r.Kind.Check(ctx, change)
+	}
+	if change.Deletes {
+		r.Kind.checkDeletion(ctx, change)
+	}
+}
+
+// checkForcedReplacement checks the deletion of an object that is tainted, or named by -replace
+// or replace_triggered_by. The CLI plans these without their state, so the object is read.
+func (r *Resource) checkForcedReplacement(ctx context.Context, change *Change) {
+	if !r.Kind.Deletion.checks() || change.Client == nil || change.Diags.HasError() || r.Kind.id(change.Plan) == "" {
+		return
+	}
+	found, there, _ := r.Kind.find(ctx, change.Client, change.Plan, true) // Delete reports an error, and checks again.
+	if there {
+		old := *change
+		old.State, old.found, old.Deletes = r.Kind.read(change.Plan, found, false, change.Diags), found, true
+		r.Kind.checkDeletion(ctx, &old)
+	}
+}
+
+// use is what an object takes of the token.
+func (k *Kind) use(object settings.Document) tfbase.Use {
+	use := tfbase.Use{Capability: k.Name, Action: "manage " + k.called(object), Scope: privileges.Scope{}}
+	for scope, name := range k.Scopes {
+		if text := object.Text(name); text != "" {
+			use.Scope[scope] = []string{text}
+		}
+	}
+	use.Spare = func(need privileges.Need) bool { return need.Only != "" && settings.IsNull(object.Values[need.Only]) }
+	return use
+}
+
+// isKnown reports whether the cluster's version has such objects, and adds the error.
+func (r *Resource) isKnown(ctx context.Context, change *Change) bool {
+	version, err := change.Client.Cluster.Version(ctx)
+	if err != nil {
+		explain.AddError(change.Diags, "read the version of Proxmox VE", err)
+		return false
+	}
+	if version.Major >= r.Kind.Versions.Since && (r.Kind.Versions.Until == 0 || version.Major <= r.Kind.Versions.Until) {
+		return true
+	}
+	have := fmt.Sprintf("Proxmox VE %d or later", r.Kind.Versions.Since)
+	if r.Kind.Versions.Until > 0 {
+		have = fmt.Sprintf("Proxmox VE %d or earlier", r.Kind.Versions.Until)
+	}
+	change.Diags.AddError("This version of Proxmox VE has no "+r.Kind.plural(), fmt.Sprintf("They need %s, and this is %s. %s", have, version, r.Kind.Versions.Instead))
+	return false
+}
+
+// checkVersions refuses the settings that the cluster's version does not know.
+func (k *Kind) checkVersions(ctx context.Context, c *Change) {
+	if !c.Plan.Exists() {
+		return
+	}
+	k.Settings.EachIn(path.Empty(), c.Config.Object(), c.Plan.Object(), nil, func(s *settings.Setting, at path.Path, planned, _ attr.Value) {
+		if s.Since == "" || settings.IsKnown(planned) && s.Form.Print(planned) == "" {
+			return
+		}
+		if version, err := c.Client.Cluster.Version(ctx); err == nil && !s.KnownIn(version) {
+			c.Diags.AddAttributeError(at, "Attribute not supported by this version of Proxmox VE",
+				fmt.Sprintf("%s needs Proxmox VE %s or later, and this is %s. Remove it, or upgrade the cluster.", at, s.Since, version))
+		}
+	})
+}
+
+// checkNew refuses a new object whose name is taken. Where a resource of this run has it, that
+// may be this very one: the CLI plans what is tainted as if nothing were there, and says
+// nothing of it. The apply refuses what is still there.
+func (r *Resource) checkNew(ctx context.Context, change *Change) {
+	if r.Kind.IsAlways() || change.Client == nil || change.Diags.HasError() || r.Kind.id(change.Plan) == "" {
+		return
+	}
+	there, err := r.Kind.isTaken(ctx, change.Client, change.Plan, true)
+	if there && !r.Data.IsHeld(r.Kind.called(change.Plan)) {
+		r.Kind.addExists(change.Diags, change.Plan)
+		return
+	}
+	if there {
+		change.Diags.AddAttributeWarning(path.Root(r.Kind.IDNames()[0]), "An existing "+r.Kind.Noun+" is planned to be created again",
+			"A resource manages the "+r.Kind.called(change.Plan)+" already. If it is this one and is tainted, the object is destroyed first; `terraform untaint` keeps it. "+
+				"If the resource has only changed its address, add a moved block, and nothing is recreated.")
+		r.checkForcedReplacement(ctx, change)
+	}
+	explain.AddError(change.Diags, "check whether "+r.Kind.called(change.Plan)+" exists", err)
+	if err == nil && !r.Data.Claim(r.Kind.called(change.Plan)) {
+		change.Diags.AddAttributeError(path.Root(r.Kind.IDNames()[0]), "Two resources would create the same "+r.Kind.Noun, r.Kind.id(change.Plan)+" can be managed by one resource only. Remove one of them.")
+	}
+}

@@ -1,0 +1,50 @@
+package objects
+
+import (
+	"context"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// planReapply plans an update of an object whose guest is replaced, see [tfbase.Reapply]. It
+// reports whether that is the only change.
+//
+// The plan at apply has to agree with the first one, so the attribute is unknown wherever an
+// unknown value may turn out to be the one in the state, and never beside a known change.
+func (r *Resource) planReapply(req resource.ModifyPlanRequest, change *Change) bool {
+	if r.Kind.Guests == nil || !change.State.Exists() {
+		return false
+	}
+	r.AddDeferredWarnings(change.Diags)
+	unchanged := len(differing(change.Plan, change.State))+len(differing(change.State, change.Plan)) == 0
+	reapplies := unchanged && r.IsReplaced(r.Kind.Guests(change.State)...)
+	if reapplies || !req.Config.Raw.IsFullyKnown() {
+		change.Plan.SetUnknown(tfbase.Reapply)
+	}
+	return reapplies
+}
+
+// changeOrRestore changes an object, or creates it again where PVE has deleted it with a guest.
+func (r *Resource) changeOrRestore(ctx context.Context, client *proxmox.Client, config, plan, state settings.Document) error {
+	k := r.Kind
+	if k.PutOnly {
+		_, err := k.make(ctx, client, config, plan) // Stating it again does both.
+		return err
+	}
+	if k.Guests != nil && (r.IsReplaced(k.Guests(state)...) || !slices.Equal(k.Guests(state), k.Guests(plan))) {
+		_, there, err := k.find(ctx, client, plan, false)
+		if err != nil {
+			return err
+		}
+		if !there {
+			_, err := k.make(ctx, client, config, plan)
+			return err
+		}
+	}
+	return k.change(ctx, client, config, plan, state)
+}

@@ -1,0 +1,299 @@
+package objects
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework-timeouts/resource/timeouts"
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/resource/identityschema"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+var _ tfbase.Importable = (*Resource)(nil)
+
+// Resource is the resource of a kind of objects.
+type Resource struct {
+	tfbase.ResourceBase
+	Kind *Kind
+}
+
+// NewResource returns the resource of a kind.
+func NewResource(k *Kind) *Resource { return &Resource{tfbase.ResourceBase{Name: k.Name}, k} }
+
+// Schema describes the resource.
+func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
+	attributes := r.Kind.documented(&r.Kind.Settings).Attributes()
+	attributes["timeouts"] = timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true})
+	if r.Kind.Guests != nil {
+		attributes[tfbase.Reapply] = tfbase.ReapplyAttribute()
+	}
+	resp.Schema = schema.Schema{MarkdownDescription: r.Kind.Doc, Attributes: attributes}
+}
+
+// IdentitySchema describes what identifies the object.
+func (r *Resource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
+	attributes := map[string]identityschema.Attribute{}
+	for _, name := range r.Kind.IDNames() {
+		s := r.Kind.setting(name)
+		attributes[name] = identityschema.StringAttribute{RequiredForImport: true, Description: s.Doc}
+	}
+	resp.IdentitySchema = identityschema.Schema{Attributes: attributes}
+}
+
+// Create makes the object. It was not there a moment before: so one that is there after a
+// lost answer, and is as it should be, is the one that was made.
+func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
+	config := settings.Load(ctx, req.Config, &resp.Diagnostics)
+	plan := settings.Load(ctx, req.Plan, &resp.Diagnostics)
+	client := r.Client(&resp.Diagnostics)
+	if resp.Diagnostics.HasError() {
+		return
+	}
+	ctx, cancel := tfbase.Bounded(ctx, plan.Timeouts().Create, r.Data.Timeouts.Create, &resp.Diagnostics)
+	defer cancel()
+
+	action := "create " + r.Kind.called(plan)
+	there, err := r.Kind.isTaken(ctx, client, plan, false)
+	if there && !r.Kind.IsAlways() {
+		r.Kind.addExists(&resp.Diagnostics, plan)
+		return
+	}
+	if err != nil {
+		explain.AddError(&resp.Diagnostics, action, err)
+		return
+	}
+	told, err := r.Kind.make(ctx, client, config, plan)
+	if apierrors.IsExists(err) {
+		r.Kind.addConflict(ctx, client, plan, err, &resp.Diagnostics)
+		return
+	}
+	lost := apierrors.IsLostAnswer(err) && r.Kind.KeepResponse == nil
+	if err != nil && (!lost || !r.Kind.holds(ctx, client, plan)) {
+		explain.AddError(&resp.Diagnostics, action, err)
+		return
+	}
+	made := r.Kind.settle(ctx, client, plan, told, &resp.Diagnostics)
+	made.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
+	tfbase.SetIdentity(ctx, resp.Identity, r.Kind.identity(made), &resp.Diagnostics)
+	explain.AddError(&resp.Diagnostics, "finish creating "+r.Kind.called(made), r.Kind.after(ctx, client, made))
+	if r.Kind.KeepResponse != nil {
+		explain.AddError(&resp.Diagnostics, "save the secret of "+r.Kind.called(made), r.Kind.KeepResponse(made, told))
+	}
+	r.Kind.inspect(ctx, client, made, &resp.Diagnostics)
+}
+
+func (k *Kind) inspect(ctx context.Context, client *proxmox.Client, object settings.Document, diags *diag.Diagnostics) {
+	if k.Inspect != nil && !diags.HasError() {
+		k.Inspect(ctx, &Change{Client: client, State: object, Diags: diags, kind: k})
+	}
+}
+
+// Read looks at the object.
+func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
+	state := settings.Load(ctx, req.State, &resp.Diagnostics)
+	client := r.Client(&resp.Diagnostics)
+	if resp.Diagnostics.HasError() {
+		return
+	}
+	tfbase.SetIdentity(ctx, resp.Identity, r.Kind.identity(state), &resp.Diagnostics)
+	if r.Data.KeepsState(ctx, &resp.Diagnostics) {
+		return
+	}
+	ctx, cancel := tfbase.Bounded(ctx, state.Timeouts().Read, r.Data.Timeouts.Read, &resp.Diagnostics)
+	defer cancel()
+
+	imported, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateImported, &resp.Diagnostics)
+	var found proxmox.Object
+	there, err := client.Seek(ctx, func(ctx context.Context) (there bool, err error) {
+		found, there, err = r.Kind.find(ctx, client, state, true)
+		return there, err
+	})
+	switch {
+	case apierrors.IsUnavailable(err) && !imported:
+		explain.AddWarning(&resp.Diagnostics, "read "+r.Kind.called(state)+"; its last known state is kept", err)
+	case err != nil:
+		explain.AddError(&resp.Diagnostics, "read "+r.Kind.called(state), err)
+	case !there && r.Kind.mayHide(ctx, client, state):
+		resp.Diagnostics.AddWarning("Cannot tell whether "+r.Kind.called(state)+" still exists: the token lacks privileges",
+			"Proxmox VE hides it from a token without the privileges to manage it. Grant them again. The last known state is kept.")
+	case !there:
+		resp.State.RemoveResource(ctx)
+	default:
+		r.Data.Hold(r.Kind.called(state))
+		tfbase.DropPrivate(ctx, resp.Private, privateImported, &resp.Diagnostics)
+		state = r.Kind.read(state, found, imported, &resp.Diagnostics)
+		state.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
+		if r.Kind.Inspect != nil {
+			r.Kind.Inspect(ctx, &Change{Client: client, State: state, Diags: &resp.Diagnostics, kind: r.Kind, found: found})
+		}
+	}
+}
+
+// mayHide reports whether an object may be there though no list has it: PVE leaves out what the
+// token may not see, and some kinds are in lists alone.
+func (k *Kind) mayHide(ctx context.Context, client *proxmox.Client, state settings.Document) bool {
+	if !k.PutOnly && k.Calls == nil {
+		return false
+	}
+	var lacks diag.Diagnostics
+	return !k.use(state).Check(ctx, client, &lacks)
+}
+
+// Update changes what differs, as it is now.
+func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
+	config := settings.Load(ctx, req.Config, &resp.Diagnostics)
+	plan := settings.Load(ctx, req.Plan, &resp.Diagnostics)
+	state := settings.Load(ctx, req.State, &resp.Diagnostics)
+	client := r.Client(&resp.Diagnostics)
+	if resp.Diagnostics.HasError() {
+		return
+	}
+	ctx, cancel := tfbase.Bounded(ctx, plan.Timeouts().Update, r.Data.Timeouts.Update, &resp.Diagnostics)
+	defer cancel()
+
+	err := r.changeOrRestore(ctx, client, config, plan, state)
+	if err != nil && (!apierrors.IsLostAnswer(err) || !r.Kind.holds(ctx, client, plan)) {
+		explain.AddError(&resp.Diagnostics, "update "+r.Kind.called(plan), err)
+		return
+	}
+	if err := r.Kind.after(ctx, client, plan); err != nil {
+		explain.AddError(&resp.Diagnostics, "finish updating "+r.Kind.called(plan), err)
+		return // The next plan shows the change again, and the next apply ends it.
+	}
+	changed := r.Kind.settle(ctx, client, plan, nil, &resp.Diagnostics)
+	changed.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
+	tfbase.SetIdentity(ctx, resp.Identity, r.Kind.identity(changed), &resp.Diagnostics)
+	r.Kind.inspect(ctx, client, changed, &resp.Diagnostics)
+}
+
+// Delete deletes the object, unless somebody has changed it since it was last read: it may
+// be another one of the same name.
+func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
+	state := settings.Load(ctx, req.State, &resp.Diagnostics)
+	client := r.Client(&resp.Diagnostics)
+	if resp.Diagnostics.HasError() {
+		return
+	}
+	ctx, cancel := tfbase.Bounded(ctx, state.Timeouts().Delete, r.Data.Timeouts.Delete, &resp.Diagnostics)
+	defer cancel()
+
+	action := "delete " + r.Kind.called(state)
+	found, there, err := r.Kind.findToDelete(ctx, client, state)
+	if err == nil && !there {
+		err = r.Kind.after(ctx, client, state)
+	}
+	if err != nil || !there {
+		explain.AddError(&resp.Diagnostics, action, err)
+		return
+	}
+	if changed := r.Kind.changedSince(state, r.Kind.read(state, found, false, &resp.Diagnostics)); len(changed) > 0 {
+		resp.Diagnostics.AddError("Cannot "+action+": it was changed since it was last read",
+			"It was changed or recreated outside Terraform: "+strings.Join(changed, ", ")+". Nothing was deleted. Apply again to plan with its current settings.")
+		return
+	}
+	allowed, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateAllowed, &resp.Diagnostics)
+	if !allowed && !r.Kind.mayDelete(ctx, client, state, found, &resp.Diagnostics) {
+		return
+	}
+	err = r.Kind.remove(ctx, client, state)
+	if apierrors.IsLostAnswer(err) || err != nil && r.Kind.PutOnly { // A fact may have gone with what it names.
+		unfinished := r.Kind.awaitTasks(ctx, client)
+		if unfinished == nil {
+			unfinished = r.Kind.after(ctx, client, state)
+		}
+		if _, there, unseen := r.Kind.find(ctx, client, state, false); !there && unfinished == nil && unseen == nil {
+			return
+		}
+	}
+	if !apierrors.IsNotFound(err) {
+		r.Kind.addDeleteError(ctx, client, state, err, &resp.Diagnostics)
+	}
+}
+
+// privateImported is set from the import to the first read.
+const privateImported = "imported"
+
+// ImportState takes over an object that is there, by its id or its identity.
+func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
+	if r.Kind.IsAlways() {
+		resp.Diagnostics.AddError("There is nothing to import for proxmox_"+r.Kind.Name, "These settings always exist. Apply the resource instead: it takes over the configured settings, and no others.")
+		return
+	}
+	values, ok := r.Kind.parseID(req.ID)
+	if req.ID == "" {
+		values, ok = map[string]string{}, true
+		for _, name := range r.Kind.IDNames() {
+			values[name] = tfbase.IdentityText(ctx, req.Identity, name, &resp.Diagnostics)
+		}
+	}
+	if !ok {
+		resp.Diagnostics.AddError("Invalid import id for proxmox_"+r.Kind.Name, fmt.Sprintf("%q is not of the form %s.", req.ID, r.Kind.ID))
+		return
+	}
+	for name, text := range values {
+		r.Kind.setting(name).Check(ctx, path.Root(name), text, &resp.Diagnostics)
+	}
+	if resp.Diagnostics.HasError() {
+		return // PVE would ask for privileges on what cannot be.
+	}
+	tfbase.SetPrivate(ctx, resp.Private, privateImported, true, &resp.Diagnostics)
+	for name, text := range values {
+		resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root(name), text)...)
+	}
+}
+
+// identity are the values of an object's identity.
+func (k *Kind) identity(d settings.Document) map[string]attr.Value {
+	values := map[string]attr.Value{}
+	for _, name := range k.IDNames() {
+		values[name] = types.StringValue(d.Text(name))
+	}
+	return values
+}
+
+// called is how messages name an object.
+func (k *Kind) called(d settings.Document) string { return k.Noun + " " + k.id(d) }
+
+// setting finds an attribute of the first level.
+func (k *Kind) setting(name string) *settings.Setting {
+	i := slices.IndexFunc(k.Settings.Settings, func(s settings.Setting) bool { return s.Name == name })
+	return &k.Settings.Settings[i]
+}
+
+// owned are the settings that are the resource's: all that its state says, but for what PVE
+// reports.
+func (k *Kind) owned(state settings.Document) settings.Applied {
+	written := k.Settings.Without(func(s *settings.Setting) bool { return s.Source == settings.Reported })
+	return written.Given(state)
+}
+
+// addConflict explains a creation that PVE refused because something exists. That may be
+// another thing than the object: a default gateway, a keyring, a job with the same target.
+func (k *Kind) addConflict(ctx context.Context, client *proxmox.Client, plan settings.Document, refusal error, diags *diag.Diagnostics) {
+	if _, there, _ := k.find(ctx, client, plan, false); there && !k.IsAlways() {
+		k.addExists(diags, plan)
+		return
+	}
+	diags.AddError("Cannot create "+k.called(plan)+": it conflicts with something that exists",
+		fmt.Sprintf("%v\n\nRemove what Proxmox VE names there, or change the configuration so that the two do not conflict.", refusal))
+}
+
+func (k *Kind) addExists(diags *diag.Diagnostics, plan settings.Document) {
+	diags.AddAttributeError(path.Root(k.IDNames()[0]), fmt.Sprintf("Cannot create %s: it exists already", k.called(plan)),
+		"The provider never takes over an existing object.\n\nIf it is the one you want, for example because the run that created it was killed, import it with the address of this resource:\n"+
+			"  terraform import <address> '"+k.id(plan)+"'\n"+
+			"If its resource was renamed, add a moved block. Otherwise choose another name.")
+}

@@ -1,0 +1,148 @@
+package objects
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+)
+
+// Section is where PVE keeps some of what an object has that is always there.
+type Section struct {
+	// Path is where that is read, and changed with the Method, PUT unless it says another.
+	Path   proxmox.ObjectPath
+	Method string
+	// Keys are those that are there; nil is all.
+	Keys []string
+	// Always are keys that PVE wants with every change. They are emptied, not deleted.
+	Always []string
+}
+
+func (s *Section) has(key string) bool { return s.Keys == nil || slices.Contains(s.Keys, key) }
+
+// digest is the key under which the section's digest is found.
+func (s *Section) digest() string { return "digest of " + string(s.Path) }
+
+// gather reads the sections in which the keys are. What has them is always there.
+func (k *Kind) gather(ctx context.Context, client *proxmox.Client, names map[string]string, keys []string, refresh bool) (found proxmox.Object, there bool, err error) {
+	found = maps.Clone(names)
+	for i := range k.Sections {
+		section := &k.Sections[i]
+		if !slices.ContainsFunc(keys, section.has) {
+			continue
+		}
+		read := client.Objects.Read
+		if refresh {
+			read = client.View.List
+		}
+		answer, err := read(ctx, section.Path, names, nil)
+		if err != nil || len(answer) != 1 {
+			return nil, false, err
+		}
+		for key, value := range k.see(answer[0]) {
+			if section.has(key) {
+				found[key] = value
+			}
+		}
+		found[section.digest()] = answer[0]["digest"]
+	}
+	return found, true, nil
+}
+
+// keysOf are the keys of which a document says something, but for those that name it.
+func (k *Kind) keysOf(d settings.Document) []string { return keysOf(&k.Settings, d.Object()) }
+
+func keysOf(g *settings.Group, object attr.Value) []string {
+	var keys []string
+	fields := settings.Fields(object)
+	for i := range g.Settings {
+		if s := &g.Settings[i]; s.Source == settings.Configured && !settings.IsNull(fields[s.Name]) {
+			keys = append(keys, s.Key)
+		}
+	}
+	for _, sub := range g.Groups {
+		keys = append(keys, keysOf(sub, fields[sub.Name])...)
+	}
+	return keys
+}
+
+// adjust changes what differs in the sections. What the state has and nobody configures any
+// more returns to PVE's default. After a lost answer it changes what differs still, and so it
+// does where somebody has changed a section meanwhile: another resource may have the rest.
+func (k *Kind) adjust(ctx context.Context, client *proxmox.Client, config, plan, state settings.Document) error {
+	for lost := 0; ; {
+		err := k.adjustOnce(ctx, client, config, plan, state)
+		if apierrors.IsLostAnswer(err) {
+			lost++
+		} else if !apierrors.IsDigestMismatch(err) {
+			return err
+		}
+		if lost > len(k.Sections) {
+			return err
+		}
+	}
+}
+
+func (k *Kind) adjustOnce(ctx context.Context, client *proxmox.Client, config, plan, state settings.Document) error {
+	names := k.names(plan)
+	found, _, err := k.gather(ctx, client, names, append(k.keysOf(plan), k.keysOf(state)...), false)
+	if err != nil {
+		return err
+	}
+	w := settings.Writer{Applied: k.owned(state), Real: found, Now: maps.Clone(found)}
+	w.Object(&k.Settings, path.Empty(), "", config.Object(), plan.Object())
+	if len(w.Problems) > 0 {
+		return w.Problems[0]
+	}
+	for i := range k.Sections {
+		section := &k.Sections[i]
+		params := section.params(w.Update(), w.Now)
+		if len(params) == 0 {
+			continue
+		}
+		if digest := found[section.digest()]; digest != "" {
+			params.Set("digest", digest)
+		}
+		if k.Encode != nil {
+			if err := k.Encode(ctx, client, params); err != nil {
+				return err
+			}
+		}
+		if _, err := client.Objects.Change(ctx, cmp.Or(section.Method, http.MethodPut), section.Path, names, params); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// params are what a change of the section has to say, none where nothing differs.
+func (s *Section) params(update proxmox.ConfigUpdate, now map[string]string) url.Values {
+	params := url.Values{}
+	for key, value := range update.Set {
+		if s.has(key) {
+			params.Set(key, value)
+		}
+	}
+	deleted := slices.DeleteFunc(update.Delete, func(key string) bool { return !s.has(key) })
+	if len(params)+len(deleted) == 0 {
+		return nil
+	}
+	for _, key := range s.Always {
+		params.Set(key, now[key])
+	}
+	deleted = slices.DeleteFunc(deleted, func(key string) bool { return slices.Contains(s.Always, key) })
+	if len(deleted) > 0 {
+		params.Set("delete", strings.Join(deleted, ","))
+	}
+	return params
+}

@@ -1,0 +1,271 @@
+package objects
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// make has PVE make the object.
+func (k *Kind) make(ctx context.Context, client *proxmox.Client, config, plan settings.Document) (proxmox.Object, error) {
+	if k.Sections != nil {
+		return nil, k.adjust(ctx, client, config, plan, settings.Document{})
+	}
+	method, at := http.MethodPost, k.List
+	if k.PutOnly {
+		method = http.MethodPut
+		if err := k.noteFact(ctx, client, plan, true); err != nil {
+			return nil, err
+		}
+	}
+	if k.CreatePath != "" {
+		at = k.CreatePath
+	}
+	params, err := k.params(ctx, client, at, nil, config, plan, settings.Document{})
+	if err != nil {
+		return nil, err
+	}
+	if k.Calls != nil {
+		return nil, k.Calls.Write(ctx, client, plan, nil, params)
+	}
+	told, err := client.Objects.Change(ctx, method, at, k.names(plan), params)
+	if k.KeepResponse == nil || !apierrors.IsLostAnswer(err) || !k.holds(ctx, client, plan) {
+		return told, err
+	}
+	if err := k.remove(ctx, client, plan); err != nil {
+		return nil, err
+	}
+	return client.Objects.Change(ctx, method, at, k.names(plan), params)
+}
+
+// change has PVE change what differs. A digest is that of all objects of the kind: where only
+// another one was changed meanwhile, the same is sent again.
+func (k *Kind) change(ctx context.Context, client *proxmox.Client, config, plan, state settings.Document) error {
+	if k.Sections != nil {
+		return k.adjust(ctx, client, config, plan, state)
+	}
+	var before proxmox.Object
+	var refused error
+	for {
+		found, there, err := k.find(ctx, client, plan, false)
+		if err == nil && !there {
+			err = fmt.Errorf("the %s was deleted after the plan: apply again to recreate it", k.Noun)
+		}
+		if err != nil {
+			return err
+		}
+		if refused != nil && !k.same(plan, before, found) {
+			return refused
+		}
+		params, err := k.params(ctx, client, k.Item, found, config, plan, state)
+		if err == nil && k.UpdateApart != nil {
+			err = k.UpdateApart(ctx, client, k.names(plan), params)
+		}
+		if err != nil || len(params) == 0 && k.Calls == nil {
+			return err
+		}
+		if k.HasDigest && found["digest"] != "" && len(params) > 0 {
+			params.Set("digest", found["digest"])
+		}
+		if k.Calls != nil {
+			err = k.Calls.Write(ctx, client, plan, found, params)
+		} else {
+			_, err = client.Objects.Change(ctx, http.MethodPut, k.Item, k.names(plan), params)
+		}
+		if !apierrors.IsDigestMismatch(err) {
+			return err
+		}
+		before, refused = found, err
+	}
+}
+
+// same reports whether an object is as it was, as far as the settings tell.
+func (k *Kind) same(d settings.Document, before, now proxmox.Object) bool {
+	var diags diag.Diagnostics
+	return k.read(d, before, false, &diags).Equal(k.read(d, now, false, &diags))
+}
+
+// remove has PVE delete the object.
+func (k *Kind) remove(ctx context.Context, client *proxmox.Client, state settings.Document) error {
+	if k.Sections != nil {
+		return k.adjust(ctx, client, settings.Document{}, state, state)
+	}
+	if k.Calls != nil {
+		return k.Calls.Delete(ctx, client, state)
+	}
+	names := k.names(state)
+	if !k.PutOnly {
+		if err := client.Objects.Delete(ctx, k.Item, names, nil); err != nil {
+			return err
+		}
+		return k.after(ctx, client, state)
+	}
+	params, err := k.params(ctx, client, k.Item, nil, state, state, settings.Document{})
+	if err != nil {
+		return err
+	}
+	params.Set("delete", "1")
+	if _, err = client.Objects.Change(ctx, http.MethodPut, k.Item, names, params); err != nil {
+		return err
+	}
+	return k.noteFact(ctx, client, state, false)
+}
+
+func (k *Kind) after(ctx context.Context, client *proxmox.Client, object settings.Document) error {
+	if k.After == nil {
+		return nil
+	}
+	return k.After(ctx, client, object)
+}
+
+// params are what a call has to say, for an object that is as found to become as planned.
+func (k *Kind) params(ctx context.Context, client *proxmox.Client, at proxmox.ObjectPath, found proxmox.Object, config, plan, state settings.Document) (url.Values, error) {
+	now := map[string]string{}
+	maps.Copy(now, found)
+	w := settings.Writer{Applied: k.owned(state), Real: found, Now: now}
+	w.Object(&k.Settings, path.Empty(), "", config.Object(), plan.Object())
+	if len(w.Problems) > 0 {
+		return nil, w.Problems[0]
+	}
+	update, params := w.Update(), url.Values{}
+	for key, value := range update.Set {
+		if found == nil || k.Calls != nil || !isFixed(&k.Settings, key) {
+			params.Set(key, value)
+		}
+	}
+	for _, key := range update.Delete {
+		if k.Calls == nil && isFixed(&k.Settings, key) {
+			continue
+		}
+		if k.UnsetByEmpty {
+			params.Set(key, k.defaultOf(key))
+		} else {
+			params.Add("delete", key)
+		}
+	}
+	addSecrets(params, &k.Settings, config.Values, state.Values, found)
+	if len(params) == 0 {
+		return params, nil
+	}
+	if k.Types != nil && found == nil {
+		params.Set("type", k.typeOf(plan))
+	}
+	for _, key := range k.Always {
+		params.Set(key, now[key])
+	}
+	for _, key := range k.RepeatedKeys {
+		if key != "delete" && params.Has(key) {
+			params[key] = strings.Split(params.Get(key), "\n")
+		}
+	}
+	if deleted := params["delete"]; len(deleted) > 0 && !slices.Contains(k.RepeatedKeys, "delete") {
+		params.Set("delete", strings.Join(deleted, ","))
+	}
+	for key := range k.names(plan) {
+		if strings.Contains(string(at), "{"+key+"}") {
+			params.Del(key) // The path says it.
+		}
+	}
+	if k.Encode != nil {
+		return params, k.Encode(ctx, client, params)
+	}
+	return params, nil
+}
+
+// defaultOf is what is sent for a key that cannot be deleted.
+func (k *Kind) defaultOf(key string) string {
+	for i := range k.Settings.Settings {
+		if s := &k.Settings.Settings[i]; s.Key == key && s.Absent != nil {
+			return s.Form.Print(s.Absent)
+		}
+	}
+	return ""
+}
+
+// settle is what was planned, with what only PVE can tell: what it has told, and what it has
+// now.
+func (k *Kind) settle(ctx context.Context, client *proxmox.Client, plan settings.Document, told proxmox.Object, diags *diag.Diagnostics) settings.Document {
+	if !slices.ContainsFunc(slices.Collect(maps.Values(plan.Values)), attr.Value.IsUnknown) {
+		return plan
+	}
+	found, there, err := k.find(ctx, client, plan, false)
+	if err == nil && !there {
+		err = fmt.Errorf("the %s no longer exists", k.Noun)
+	}
+	explain.AddWarning(diags, "read "+k.called(plan)+" after the change; the next refresh tries again", err)
+	values := proxmox.Object{}
+	maps.Copy(values, found)
+	maps.Copy(values, told)
+	reader := settings.Reader{Values: values, Purpose: settings.Settling}
+	plan.Put(reader.Object(&k.Settings, "", plan.Object()))
+	plan.SetNull()
+	return plan
+}
+
+// holds reports whether PVE has the object as it was planned.
+func (k *Kind) holds(ctx context.Context, client *proxmox.Client, plan settings.Document) bool {
+	if k.awaitTasks(ctx, client) != nil {
+		return false
+	}
+	found, there, err := k.find(ctx, client, plan, false)
+	if err != nil || !there {
+		return false
+	}
+	var diags diag.Diagnostics
+	now := k.read(plan, found, false, &diags)
+	return len(differing(plan, now)) == 0
+}
+
+// changedSince names the attributes of an object that somebody has changed since it was read.
+// What a set has lost by itself is nothing, see [Kind.ShrinkingSets].
+func (k *Kind) changedSince(state, now settings.Document) []string {
+	return slices.DeleteFunc(union(differing(state, now), differing(now, state)), func(name string) bool {
+		before, _ := state.Values[name].(types.Set)
+		left, _ := now.Values[name].(types.Set)
+		return slices.Contains(k.ShrinkingSets, name) && !slices.ContainsFunc(left.Elements(), func(item attr.Value) bool {
+			return !slices.ContainsFunc(before.Elements(), item.Equal)
+		})
+	})
+}
+
+func union(a, b []string) []string {
+	all := slices.Concat(a, b)
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// differing names the attributes that two documents have differently, known ones.
+func differing(a, b settings.Document) []string {
+	var names []string
+	for name, value := range a.Values {
+		if !value.IsUnknown() && !settings.IsSame(value, b.Values[name]) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// awaitTasks waits for what a call may have begun whose answer was lost.
+func (k *Kind) awaitTasks(ctx context.Context, client *proxmox.Client) error {
+	for _, kind := range k.Tasks {
+		if err := client.Tasks.WaitAll(ctx, kind); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,173 @@
+// Package fenceconfig is what the resource and the actions that fence have in common.
+package fenceconfig
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+	"github.com/hashicorp/terraform-plugin-framework/types/basetypes"
+
+	"terraform-provider-proxmox/internal/fencing"
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+// Request is what to fence and on which conditions, as configurations write it.
+type Request struct {
+	Action         types.String `tfsdk:"action"`
+	Node           types.String `tfsdk:"node"`
+	VMID           types.Int64  `tfsdk:"vmid"`
+	UID            types.String `tfsdk:"uid"`
+	NICs           types.Set    `tfsdk:"nics"`
+	Foreign        types.Bool   `tfsdk:"foreign"`
+	Timeout        types.String `tfsdk:"timeout"`
+	GuestTimeout   types.String `tfsdk:"guest_timeout"`
+	RequireDurable types.Bool   `tfsdk:"require_durable"`
+	Precondition   types.Object `tfsdk:"precondition"`
+}
+
+type precondition struct {
+	Replication *replication `tfsdk:"replication"`
+	// Quorum is what configurations of the first releases say. It is always so.
+	Quorum types.Bool `tfsdk:"quorum"`
+}
+
+type replication struct {
+	Job    types.String `tfsdk:"job"`
+	MaxLag types.String `tfsdk:"max_lag"`
+}
+
+// The timeouts where a configuration names none.
+const (
+	DefaultTimeout      = "10m"
+	DefaultGuestTimeout = "3m"
+)
+
+// Docs describe the attributes, by name.
+var Docs = map[string]string{
+	"action": "The kind of fence: `vm.stop` stops a VM at once; `vm.link-down` disconnects network devices of a VM while it keeps running; `node.stop-guests` stops " +
+		"all VMs and containers of a node; `node.shutdown` does that and shuts the node down.",
+	"node":    "The node that the VM must be on, or the node to fence. A node cannot be fenced through its own API: use another node as `endpoint`.",
+	"vmid":    "The VMID, for the `vm.*` actions.",
+	"uid":     "The `uid` of the `proxmox_vm`, for one of the provider's own VMs. If set, the fence fails for a VM with another uid. If omitted, any VM of this provider is accepted.",
+	"nics":    "The network devices to take down, such as `net0`.",
+	"foreign": "Whether to allow unmanaged guests: a VM whose VMID, or a node whose name, is listed in the provider's `fence_scope`. Fencing a node always requires it.",
+	"timeout": "The timeout for performing and verifying the fence, or for undoing it. Defaults to `" + DefaultTimeout + "`.",
+	"guest_timeout": "How long each guest of a node may take to shut down before it is stopped by force. HA gets the same time. Defaults to `" + DefaultGuestTimeout +
+		"`.",
+	"require_durable": "Whether to reject a fence that would not survive a restart: a guest has `onboot`, or its requested HA state cannot be read. HA is asked to stop the " +
+		"guests that it manages.",
+	"precondition": "Conditions that must be met before anything is stopped. One that cannot be verified counts as unmet.",
+	"replication":  "A replica that must be recent.",
+	"job":          "The replication job, such as `101-0`. One that has failed since its last success is not ready, whatever its lag.",
+	"max_lag":      "How old the replica may be, such as `5m`.",
+	"quorum":       "Has no effect: a fence always requires a node with quorum.",
+}
+
+// QuorumDeprecation says what to do with the attribute.
+const QuorumDeprecation = "A fence always requires a node with quorum. Remove quorum from the precondition: its value has no effect."
+
+// ActionNames validates the name of an action.
+func ActionNames() validator.String {
+	return stringvalidator.OneOf(string(fencing.Stop), string(fencing.LinkDown),
+		string(fencing.StopGuests), string(fencing.Shutdown))
+}
+
+// Check refuses attributes that do not fit the action, before any call.
+func (r Request) Check(diags *diag.Diagnostics) {
+	if r.Action.IsUnknown() || r.Action.IsNull() {
+		return
+	}
+	action := fencing.Action(r.Action.ValueString())
+	wants := func(name string, value interface{ IsNull() bool }, wanted bool) {
+		if value.IsNull() == wanted {
+			verb := "needs"
+			if !wanted {
+				verb = "never takes"
+			}
+			diags.AddAttributeError(path.Root(name), "Attribute does not fit the action", fmt.Sprintf("%s %s %s.", action, verb, name))
+		}
+	}
+	wants("vmid", r.VMID, !action.OfNode())
+	wants("nics", r.NICs, action == fencing.LinkDown)
+	if action.OfNode() {
+		wants("uid", r.UID, false)
+	}
+}
+
+// CheckScope refuses at plan what the provider's fence scope does not allow.
+func (r Request) CheckScope(scope proxmox.FenceScope, diags *diag.Diagnostics) {
+	action := fencing.Action(r.Action.ValueString())
+	if r.Action.IsUnknown() || r.Foreign.IsUnknown() || r.Node.IsUnknown() || r.VMID.IsUnknown() {
+		return
+	}
+	switch {
+	case action.OfNode() && !r.Foreign.ValueBool():
+		diags.AddAttributeError(path.Root("foreign"), "Fencing a node requires foreign = true",
+			"Fencing a node stops unmanaged guests too. Nothing was stopped.")
+	case action.OfNode() && !slices.Contains(scope.Nodes, r.Node.ValueString()):
+		diags.AddAttributeError(path.Root("node"), "The node is not in the fence scope", fmt.Sprintf(
+			"List it in the provider block: fence_scope = { nodes = [%q] }. Nothing was stopped.", r.Node.ValueString()))
+	case !action.OfNode() && r.Foreign.ValueBool() && !slices.Contains(scope.VMIDs, int(r.VMID.ValueInt64())):
+		diags.AddAttributeError(path.Root("vmid"), "The VM is not in the fence scope", fmt.Sprintf(
+			"List it in the provider block: fence_scope = { vmids = [%d] }, or leave foreign out for a VM of the provider's own. Nothing was stopped.", r.VMID.ValueInt64()))
+	}
+}
+
+// Fence is the request for the client. All values have to be known.
+func (r Request) Fence(ctx context.Context, diags *diag.Diagnostics) fencing.Request {
+	f := fencing.Request{
+		Action: fencing.Action(r.Action.ValueString()), Node: r.Node.ValueString(), VMID: int(r.VMID.ValueInt64()), UID: r.UID.ValueString(),
+		Foreign: r.Foreign.ValueBool(), GuestTimeout: Duration(r.GuestTimeout, DefaultGuestTimeout), RequireDurable: r.RequireDurable.ValueBool(),
+	}
+	if !r.NICs.IsNull() {
+		diags.Append(r.NICs.ElementsAs(ctx, &f.NICs, false)...)
+		slices.Sort(f.NICs)
+	}
+	if r.Precondition.IsNull() {
+		return f
+	}
+	var p precondition
+	diags.Append(r.Precondition.As(ctx, &p, basetypes.ObjectAsOptions{})...)
+	if p.Replication != nil {
+		f.Precondition.Job, f.Precondition.MaxLag = p.Replication.Job.ValueString(), Duration(p.Replication.MaxLag, "0s")
+	}
+	return f
+}
+
+// Within bounds a context by the request's timeout.
+func (r Request) Within(ctx context.Context) (bounded context.Context, cancel context.CancelFunc) {
+	return context.WithTimeout(ctx, Duration(r.Timeout, DefaultTimeout))
+}
+
+// Duration reads a duration that has passed its validator, or the one to take
+// where it is null.
+func Duration(value types.String, otherwise string) time.Duration {
+	text := value.ValueString()
+	if value.IsNull() {
+		text = otherwise
+	}
+	duration, _ := time.ParseDuration(text)
+	return duration
+}
+
+// Doing says what a fence does, in the infinitive.
+func Doing(f fencing.Request) string {
+	switch f.Action {
+	case fencing.Stop:
+		return fmt.Sprintf("stop VM %d on node %s", f.VMID, f.Node)
+	case fencing.LinkDown:
+		return fmt.Sprintf("take %v of VM %d down", f.NICs, f.VMID)
+	case fencing.StopGuests:
+		return "stop the guests of node " + f.Node
+	case fencing.Shutdown:
+		return "shut node " + f.Node + " down"
+	}
+	return string(f.Action)
+}

@@ -1,0 +1,24 @@
+package fenceconfig
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/fencing"
+)
+
+// WarnWanted tells of the guests that HA wanted started: Proxmox VE has its
+// manager stop them, which leaves the state requested of it changed.
+func WarnWanted(before fencing.Before, diags *diag.Diagnostics) {
+	wanted := before.WantedByHA()
+	if len(wanted) == 0 {
+		return
+	}
+	names := make([]string, len(wanted))
+	for i, g := range wanted {
+		names[i] = g.String()
+	}
+	diags.AddWarning("The fence changed the requested HA state of these guests", fmt.Sprintf("%s.\n\nThe HA manager was asked to stop them, so their requested state is now stopped. Starting them, as undoing the fence does, sets it to started again.", strings.Join(names, ", ")))
+}

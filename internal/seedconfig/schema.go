@@ -1,0 +1,216 @@
+// Package seedconfig is what the resources share that make cloud-init seeds: their
+// attributes, the image that these mean, and its place on a storage.
+package seedconfig
+
+import (
+	"regexp"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/dynamicvalidator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/int64validator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/listvalidator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/mapvalidator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/seed"
+	"terraform-provider-proxmox/internal/tfbase/computed"
+	"terraform-provider-proxmox/internal/tfbase/validators"
+)
+
+// Form is in which of the resources the attributes are.
+type Form struct {
+	// OfGuest is set where the seed belongs to one guest: interfaces are keyed
+	// by its network devices, whose addresses are known.
+	OfGuest bool
+	// HostName says what the host name is that is not given.
+	HostName string
+}
+
+// Attributes are the attributes of a seed.
+func (f Form) Attributes() map[string]schema.Attribute {
+	attributes := map[string]schema.Attribute{
+		"storage": schema.StringAttribute{
+			Required: true, Validators: []validator.String{validators.StorageName()},
+			MarkdownDescription: "The storage for the image, which must allow the content `iso`. Deleting an image requires Datastore.Allocate, which allows deleting everything on the " +
+				"storage, so use a storage for seeds only.",
+		},
+		"instance_id": schema.StringAttribute{
+			Optional: true, Computed: true, Validators: []validator.String{stringvalidator.LengthBetween(1, 64)},
+			MarkdownDescription: "The cloud-init instance id. When it changes, cloud-init runs the user data again at the next boot as on a new machine, and generates new SSH host " +
+				"keys. Defaults to a value derived from the user data and vendor data, so that only a change of these runs them again.",
+		},
+		"host_name": schema.StringAttribute{
+			Optional: true, Validators: []validator.String{validators.DNSName()},
+			MarkdownDescription: "The guest's host name. " + f.HostName,
+		},
+		"interfaces": f.interfaces(),
+		"dns": schema.SingleNestedAttribute{
+			Optional: true, MarkdownDescription: "The DNS settings of all `interfaces`.",
+			Attributes: map[string]schema.Attribute{
+				"servers": schema.ListAttribute{
+					Optional: true, ElementType: types.StringType, Validators: []validator.List{listvalidator.ValueStringsAre(validators.IP())},
+					MarkdownDescription: "The name servers' addresses.",
+				},
+				"domain": schema.StringAttribute{
+					Optional: true, Validators: []validator.String{validators.DNSName()}, MarkdownDescription: "The search domain.",
+				},
+			},
+		},
+		"volume_id": computed.String("The image's volume id, for a VM's CD-ROM drive."),
+		"sha256": computed.String("The hex SHA-256 digest in the image's name. It is the digest of the image, except that it covers `password_wo_version` instead of `password_wo`, so " +
+			"that it cannot be used to guess the password."),
+		"size": computed.Int64("The image's size in bytes, as the storage lists it."),
+	}
+	addText(attributes, "user_data", userData, "The user data. The plan warns of what cloud-init would ignore or drop. The data are passed unchanged, "+
+		"also those of other systems (Talos, Ignition, cloudbase-init).", "user_data_base64")
+	attributes["user_data_base64"] = schema.StringAttribute{
+		Optional: true, Validators: []validator.String{encoded{userData}},
+		MarkdownDescription: "Like `user_data`, in base64, for binary or compressed data: `filebase64(…)` or `base64gzip(…)`.",
+	}
+	addLogin(attributes)
+	addText(attributes, "vendor_data", vendorData, "The vendor data, in the format of user data. User data override it.")
+	addText(attributes, "meta_data", metaData, "The meta data: YAML with an `instance-id`. Defaults to meta data generated from `instance_id`, `host_name` and `ssh_keys`.", "instance_id", "host_name", "ssh_keys")
+	addNetworkConfig(attributes)
+	return attributes
+}
+
+// addLogin adds who may sign in. All of it is named as in cloud_init.
+func addLogin(attributes map[string]schema.Attribute) {
+	const secret, given = "password_wo", "given"
+	attributes["user"] = schema.StringAttribute{
+		Optional: true, Validators: []validator.String{stringvalidator.LengthAtLeast(1), login{seed.Login{User: given}}},
+		MarkdownDescription: "The user to create instead of the image's default user. Like `ssh_keys` and `password_wo`, it is passed separately from `user_data`, which stay " +
+			"unchanged and must be for cloud-init if set.",
+	}
+	attributes["ssh_keys"] = schema.ListAttribute{
+		Optional: true, ElementType: types.StringType, Validators: []validator.List{listvalidator.ValueStringsAre(validators.SSHKeys()), login{seed.Login{Keys: []string{given}}}},
+		MarkdownDescription: "The user's public SSH keys, in addition to those in `user_data`. A string may contain several, one per line, with blank lines and comments between them.",
+	}
+	attributes[secret] = schema.StringAttribute{
+		Optional: true, WriteOnly: true, Validators: []validator.String{stringvalidator.LengthAtLeast(1), along(version(secret)), login{seed.Login{Password: given}}},
+		MarkdownDescription: "The user's password. It is write-only: it is in no state or plan, and the image contains its hash. A value that begins with `$6$` is used as a hash. " +
+			"The guest gets a new password when `" + version(secret) + "` changes.",
+	}
+	addVersion(attributes, secret)
+}
+
+// addText adds a file of a seed, in plain and write-only. It leaves no room for
+// the others that are named.
+func addText(attributes map[string]schema.Attribute, name string, check fileValidator, doc string, others ...string) {
+	secret := name + "_wo"
+	checks := []validator.String{check}
+	for _, other := range others {
+		checks = append(checks, exclusive(other))
+	}
+	attributes[name] = schema.StringAttribute{
+		Optional: true, Validators: append(slices.Clone(checks), exclusive(secret)), MarkdownDescription: doc,
+	}
+	attributes[secret] = schema.StringAttribute{
+		Optional: true, WriteOnly: true, Validators: append(checks, along(version(secret))), MarkdownDescription: secretDoc(name),
+	}
+	addVersion(attributes, secret)
+}
+
+// addNetworkConfig adds the network configuration, which may be an object.
+func addNetworkConfig(attributes map[string]schema.Attribute) {
+	const name = "network_config"
+	secret := name + "_wo"
+	checks := []validator.Dynamic{networkConfig, dynamicvalidator.ConflictsWith(sibling("interfaces"), sibling("dns"))}
+	attributes[name] = schema.DynamicAttribute{
+		Optional: true, Validators: append(slices.Clone(checks), dynamicvalidator.ConflictsWith(sibling(secret))),
+		MarkdownDescription: "The network configuration, version 2 (netplan) or 1: an object such as `{ version = 2, ethernets = { … } }`, or its YAML. `interfaces` is shorter for " +
+			"simple cases. With neither, cloud-init uses DHCP on the first interface.",
+	}
+	attributes[secret] = schema.DynamicAttribute{
+		Optional: true, WriteOnly: true, Validators: append(checks, dynamicvalidator.AlsoRequires(sibling(version(secret)))),
+		MarkdownDescription: secretDoc(name),
+	}
+	addVersion(attributes, secret)
+}
+
+func secretDoc(name string) string {
+	secret := name + "_wo"
+	return "As `" + name + "`, but write-only. The state contains only hashes of it, against which guesses can be tested: a short password is not safe, but its hash (`$6$…`) or " +
+		"a long random one is. It is written again when `" + version(secret) +
+		"` changes, or with any other change of the seed."
+}
+
+// version is the attribute whose change writes a write-only one again.
+func version(secret string) string { return secret + "_version" }
+
+func addVersion(attributes map[string]schema.Attribute, secret string) {
+	attributes[version(secret)] = schema.Int64Attribute{
+		Optional: true, Validators: []validator.Int64{int64validator.AlsoRequires(sibling(secret))},
+		MarkdownDescription: "Change it to write `" + secret + "` again.",
+	}
+}
+
+func (f Form) interfaces() schema.Attribute {
+	attributes := map[string]schema.Attribute{
+		"ipv4": address("IPv4", validators.IPv4CIDR(), validators.IPv4(), "10.0.0.11/24", methodStatic, methodDHCP),
+		"ipv6": address("IPv6", validators.IPv6CIDR(), validators.IPv6(), "2001:db8::11/64", methodStatic, methodDHCP, methodAuto),
+	}
+	keys := validators.Slot(proxmox.NetworkSlots)
+	doc := "The addresses, by network device: `net0` is the guest's `eth0`, found by its MAC address."
+	if !f.OfGuest {
+		keys = stringvalidator.RegexMatches(regexp.MustCompile(`^[a-z][a-z0-9_.-]{0,14}$`), "is an interface's name in the guest, such as eth0")
+		doc = "The addresses, by the interface's name in the guest, such as `eth0`. The interface is matched by its MAC address and given this name."
+		attributes["mac_address"] = schema.StringAttribute{
+			Required: true, Validators: []validator.String{validators.MAC()},
+			MarkdownDescription: "The MAC address of the network device.",
+		}
+	}
+	return schema.MapNestedAttribute{
+		Optional: true, MarkdownDescription: doc,
+		Validators:   []validator.Map{mapvalidator.SizeAtLeast(1), mapvalidator.KeysAre(keys)},
+		NestedObject: schema.NestedAttributeObject{Attributes: attributes},
+	}
+}
+
+// Ways in which an interface gets its address.
+const (
+	methodStatic = "static"
+	methodDHCP   = "dhcp"
+	methodAuto   = "auto"
+)
+
+func address(family string, cidr, ip validator.String, example string, methods ...string) schema.Attribute {
+	doc := "How the address is assigned: `static`, which `address` implies, or `dhcp`."
+	if len(methods) > 2 {
+		doc = "How the address is assigned: `static`, which `address` implies, `dhcp`, or `auto` (SLAAC)."
+	}
+	return schema.SingleNestedAttribute{
+		Optional: true, MarkdownDescription: "The " + family + " configuration. Defaults to none.",
+		Attributes: map[string]schema.Attribute{
+			"address": schema.StringAttribute{
+				Optional: true, Validators: []validator.String{cidr},
+				MarkdownDescription: "A static address with its prefix length, such as `" + example + "`.",
+			},
+			"gateway": schema.StringAttribute{
+				Optional: true, Validators: []validator.String{ip, along("address")}, MarkdownDescription: "The gateway of a static address.",
+			},
+			"method": schema.StringAttribute{
+				Optional: true, Validators: []validator.String{stringvalidator.OneOf(methods...), stringvalidator.AtLeastOneOf(sibling("address"), sibling("method")), method{}},
+				MarkdownDescription: doc,
+			},
+		},
+	}
+}
+
+func sibling(name string) path.Expression { return path.MatchRelative().AtParent().AtName(name) }
+
+func exclusive(name string) validator.String { return stringvalidator.ConflictsWith(sibling(name)) }
+
+func along(name string) validator.String { return stringvalidator.AlsoRequires(sibling(name)) }
+
+var (
+	userData      = fileValidator{"user data", seed.CheckUserData, seed.InspectUserData}
+	vendorData    = fileValidator{"vendor data", seed.CheckVendorData, seed.InspectUserData}
+	metaData      = fileValidator{"meta data", seed.CheckMetaData, seed.InspectMetaData}
+	networkConfig = networkValidator{fileValidator{"network configuration", seed.CheckNetworkConfig, seed.InspectNetworkConfig}}
+)

@@ -1,0 +1,62 @@
+package seedconfig
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// InSnapshots describes the snapshots of VMs that have an image in a drive; "" for none.
+// A VM that is rolled back to one cannot start without the image.
+func InSnapshots(ctx context.Context, client *proxmox.Client, node, volid string) (string, error) {
+	storage, _, err := codec.SplitVolID(volid)
+	if err != nil {
+		return "", err
+	}
+	shared, err := client.View.IsShared(ctx, node, storage)
+	if err != nil {
+		return "", err
+	}
+	snapshots, err := client.Storage.SnapshotUsers(ctx, node, shared, volid)
+	return strings.Join(snapshots, "; "), err
+}
+
+// OnlyInSnapshot lists the seeds of a VM's own that this snapshot refers to, and no other.
+// Call it before the snapshot is deleted, and [DeleteUnused] afterwards.
+func OnlyInSnapshot(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, snapshot string, diags *diag.Diagnostics) []string {
+	if guest.GuestKind() != proxmox.KindVM {
+		return nil
+	}
+	snapshots, err := client.VMs.SnapshotsByVolume(ctx, guest.Node, guest.VMID)
+	explain.AddWarning(diags, fmt.Sprintf("look for outdated seeds in the snapshots of %s", guest), err)
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(snapshots)), func(volid string) bool {
+		name, isSeed := ParseName(volid)
+		return !isSeed || name.UID != guest.UID || slices.ContainsFunc(snapshots[volid], func(each string) bool { return each != snapshot })
+	})
+}
+
+// DeleteUnused deletes those of a VM's seeds that are in no drive. What stays is deleted by
+// the VM's next update, or with the VM.
+func DeleteUnused(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, volids []string, diags *diag.Diagnostics) {
+	for _, volid := range volids {
+		own, err := client.Gate.Own(ctx, guest)
+		if err != nil || own.Config().SlotOf(volid) != "" {
+			continue
+		}
+		users, err := Users(ctx, client, own.Config().Node, volid)
+		if err == nil && len(users) == 0 {
+			err = client.Storage.Delete(ctx, own.Config().Node, volid)
+		}
+		if !proxmox.IsUnasked(err) {
+			explain.AddWarning(diags, "delete the outdated seed "+volid, err)
+		}
+	}
+}

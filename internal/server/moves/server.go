@@ -1,0 +1,184 @@
+// Package moves takes resources over from the states of bpg/proxmox and Telmate/proxmox.
+//
+// A moved block is an import whose id comes from the old state. The provider need not be
+// configured when the CLI asks for the move, so the move only notes that id in private state.
+// The refresh that follows imports it, and checks that a guest is still the one of the old state.
+package moves
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"sync"
+	"sync/atomic"
+
+	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
+	"github.com/hashicorp/terraform-plugin-go/tftypes"
+
+	"terraform-provider-proxmox/internal/server/packed"
+)
+
+type server struct {
+	packed.Server
+	schemas func() (*tfprotov6.GetProviderSchemaResponse, error)
+	// deferred is set once a refresh was put off, since the provider's configuration is unknown.
+	deferred atomic.Bool
+}
+
+// Serve adds moves from other providers to a provider's server.
+func Serve(ctx context.Context, inner packed.Server) packed.Server {
+	return &server{Server: inner, schemas: sync.OnceValues(func() (*tfprotov6.GetProviderSchemaResponse, error) {
+		return inner.GetProviderSchema(context.WithoutCancel(ctx), &tfprotov6.GetProviderSchemaRequest{})
+	})}
+}
+
+// MoveResourceState notes what the next refresh imports. It goes by the type's name and the
+// state's shape: OpenTofu does not send the address of the old provider.
+func (s *server) MoveResourceState(ctx context.Context, req *tfprotov6.MoveResourceStateRequest) (*tfprotov6.MoveResourceStateResponse, error) {
+	if req.SourceState == nil {
+		return s.Server.MoveResourceState(ctx, req)
+	}
+	if req.SourceTypeName == req.TargetTypeName && !isForeign(req.SourceTypeName, req.SourceState.JSON) {
+		// This provider's own state, under another source address.
+		return s.moveTo(ctx, req.TargetTypeName, req.SourceSchemaVersion, req.SourceState, req.SourcePrivate, nil)
+	}
+	old := parseState(req.SourceState.JSON)
+	found, refusal := planMove(req.SourceTypeName, req.TargetTypeName, old)
+	if refusal != nil {
+		return &tfprotov6.MoveResourceStateResponse{Diagnostics: []*tfprotov6.Diagnostic{refusal}}, nil
+	}
+	private, err := found.private()
+	if err != nil {
+		return nil, err
+	}
+	stub, err := json.Marshal(stubState{VMID: json.Number(found.VMID), Secret: found.secret}) //nolint:gosec // The secret belongs in the state.
+	if err != nil {
+		return nil, err
+	}
+	schema, err := s.schemaOf(req.TargetTypeName)
+	if err != nil {
+		return nil, err
+	}
+	return s.moveTo(ctx, req.TargetTypeName, schema.Version, &tfprotov6.RawState{JSON: stub}, private, warnOfInlineACLs(found, old))
+}
+
+// stubState is a resource's state between its move and its refresh. The secret of a token
+// travels here, where it is marked sensitive, and not in private state.
+type stubState struct {
+	VMID   json.Number `json:"vmid,omitempty"`
+	Secret string      `json:"secret,omitempty"`
+}
+
+func (s *server) moveTo(
+	ctx context.Context, typeName string, version int64, state *tfprotov6.RawState, private []byte, warnings []*tfprotov6.Diagnostic,
+) (*tfprotov6.MoveResourceStateResponse, error) {
+	typed, err := s.Server.UpgradeResourceState(ctx, &tfprotov6.UpgradeResourceStateRequest{TypeName: typeName, Version: version, RawState: state})
+	if err != nil {
+		return nil, err
+	}
+	return &tfprotov6.MoveResourceStateResponse{TargetState: typed.UpgradedState, TargetPrivate: private, Diagnostics: append(typed.Diagnostics, warnings...)}, nil
+}
+
+// UpgradeResourceState refuses the state of another provider's type of the same name, where the
+// CLI has stripped what identifies the object.
+func (s *server) UpgradeResourceState(ctx context.Context, req *tfprotov6.UpgradeResourceStateRequest) (*tfprotov6.UpgradeResourceStateResponse, error) {
+	if req.RawState != nil && !sharedTypes[req.TypeName].opens && isForeign(req.TypeName, req.RawState.JSON) {
+		return &tfprotov6.UpgradeResourceStateResponse{Diagnostics: []*tfprotov6.Diagnostic{foreignStateError(req.TypeName)}}, nil
+	}
+	return s.Server.UpgradeResourceState(ctx, req)
+}
+
+// ReadResource imports a resource that was moved.
+func (s *server) ReadResource(ctx context.Context, req *tfprotov6.ReadResourceRequest) (*tfprotov6.ReadResourceResponse, error) {
+	pending, moved := pendingMove(req.Private)
+	if !moved {
+		return s.Server.ReadResource(ctx, req)
+	}
+	read, err := s.importMoved(ctx, req, pending)
+	if err != nil {
+		return nil, err
+	}
+	if read.Deferred != nil {
+		s.deferred.Store(true)
+	}
+	if read.Deferred != nil || hasError(read.Diagnostics) {
+		read.NewState, read.Private, read.NewIdentity = req.CurrentState, req.Private, req.CurrentIdentity
+	}
+	return read, nil
+}
+
+// importMoved imports and reads the object of a move, and checks that it is the one that was meant.
+func (s *server) importMoved(ctx context.Context, req *tfprotov6.ReadResourceRequest, m move) (*tfprotov6.ReadResourceResponse, error) {
+	imported, err := s.ImportResourceState(ctx, &tfprotov6.ImportResourceStateRequest{
+		TypeName: req.TypeName, ID: m.ID,
+		ClientCapabilities: &tfprotov6.ImportResourceStateClientCapabilities{DeferralAllowed: req.ClientCapabilities != nil && req.ClientCapabilities.DeferralAllowed},
+	})
+	if err != nil {
+		return nil, err
+	}
+	if imported.Deferred != nil || hasError(imported.Diagnostics) {
+		return &tfprotov6.ReadResourceResponse{Deferred: imported.Deferred, Diagnostics: m.explain(imported.Diagnostics)}, nil
+	}
+	sent, one := *req, imported.ImportedResources[0]
+	sent.CurrentState, sent.Private, sent.CurrentIdentity = one.State, one.Private, one.Identity
+	read, err := s.Server.ReadResource(ctx, &sent)
+	if err != nil {
+		return nil, err
+	}
+	read.Diagnostics = m.explain(append(imported.Diagnostics, read.Diagnostics...))
+	if hasError(read.Diagnostics) {
+		return read, nil
+	}
+	return read, s.finish(m, req.CurrentState, read)
+}
+
+// finish adds an error to a read that found nothing or another guest, and else the token's secret.
+func (s *server) finish(m move, stub *tfprotov6.DynamicValue, read *tfprotov6.ReadResourceResponse) error {
+	schema, err := s.schemaOf(m.To)
+	if err != nil {
+		return err
+	}
+	typ := schema.ValueType()
+	state, err := read.NewState.Unmarshal(typ)
+	if err != nil {
+		return err
+	}
+	if refusal := m.check(state); refusal != nil {
+		read.Diagnostics = append(read.Diagnostics, refusal)
+		return nil
+	}
+	before, err := stub.Unmarshal(typ)
+	if err != nil {
+		return err
+	}
+	secret := members(before)["secret"]
+	if secret.IsNull() {
+		return nil
+	}
+	values := members(state)
+	values["secret"] = secret
+	withSecret, err := tfprotov6.NewDynamicValue(typ, tftypes.NewValue(typ, values))
+	read.NewState = &withSecret
+	return err
+}
+
+// PlanResourceChange refuses to plan a resource that was moved and not refreshed since.
+func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanResourceChangeRequest) (*tfprotov6.PlanResourceChangeResponse, error) {
+	if pending, moved := pendingMove(req.PriorPrivate); moved && !s.deferred.Load() {
+		return &tfprotov6.PlanResourceChangeResponse{Diagnostics: []*tfprotov6.Diagnostic{pending.failure("the plan does not refresh",
+			"A resource that comes from another provider is read from Proxmox VE first. Run this plan without -refresh=false.")}}, nil
+	}
+	return s.Server.PlanResourceChange(ctx, req)
+}
+
+func (s *server) schemaOf(typeName string) (*tfprotov6.Schema, error) {
+	all, err := s.schemas()
+	if err != nil {
+		return nil, err
+	}
+	schema := all.ResourceSchemas[typeName]
+	if schema == nil {
+		return nil, fmt.Errorf("the provider has no resource %s", typeName)
+	}
+	return schema, nil
+}

@@ -1,0 +1,146 @@
+// Package printable removes control characters from the provider's diagnostics and limits
+// their length.
+package printable
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"strings"
+	"unicode"
+
+	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
+
+	"terraform-provider-proxmox/internal/server/packed"
+)
+
+// Wrap returns a server with printable diagnostics.
+func Wrap(s packed.Server) packed.Server { return printable{s} }
+
+// printable is a server whose diagnostics are safe to print. What guests, tasks and
+// Proxmox VE say is repeated in them, and the CLI prints it as it is: it might move
+// the cursor, hide what stands beside it, or fill the screen.
+type printable struct{ packed.Server }
+
+// Longer texts lose their middle: they begin with what happened, and end with what
+// to do.
+const (
+	longestSummary = 500
+	longestDetail  = 12_000
+)
+
+// text is a text without control characters other than line breaks, and without
+// those that turn the direction of writing.
+func text(s string, longest int) string {
+	clean := []rune(strings.Map(func(r rune) rune {
+		if r != '\n' && (unicode.IsControl(r) && r != '\t' || unicode.Is(unicode.Cf, r)) {
+			return -1
+		}
+		return r
+	}, s))
+	if len(clean) <= longest {
+		return string(clean)
+	}
+	half := longest / 2
+	return fmt.Sprintf("%s … (%d characters are left out) … %s", string(clean[:half]), len(clean)-2*half, string(clean[len(clean)-half:]))
+}
+
+func clean(diagnostics []*tfprotov6.Diagnostic) {
+	for _, each := range diagnostics {
+		each.Summary, each.Detail = text(each.Summary, longestSummary), text(each.Detail, longestDetail)
+	}
+}
+
+// ReadResource reads a resource.
+func (p printable) ReadResource(ctx context.Context, req *tfprotov6.ReadResourceRequest) (*tfprotov6.ReadResourceResponse, error) {
+	resp, err := p.Server.ReadResource(ctx, req)
+	if err == nil {
+		clean(resp.Diagnostics)
+	}
+	return resp, err
+}
+
+// PlanResourceChange plans a resource.
+func (p printable) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanResourceChangeRequest) (*tfprotov6.PlanResourceChangeResponse, error) {
+	resp, err := p.Server.PlanResourceChange(ctx, req)
+	if err == nil {
+		clean(resp.Diagnostics)
+	}
+	return resp, err
+}
+
+// ApplyResourceChange makes, changes or destroys a resource.
+func (p printable) ApplyResourceChange(ctx context.Context, req *tfprotov6.ApplyResourceChangeRequest) (*tfprotov6.ApplyResourceChangeResponse, error) {
+	resp, err := p.Server.ApplyResourceChange(ctx, req)
+	if err == nil {
+		clean(resp.Diagnostics)
+	}
+	return resp, err
+}
+
+// ImportResourceState imports a resource.
+func (p printable) ImportResourceState(ctx context.Context, req *tfprotov6.ImportResourceStateRequest) (*tfprotov6.ImportResourceStateResponse, error) {
+	resp, err := p.Server.ImportResourceState(ctx, req)
+	if err == nil {
+		clean(resp.Diagnostics)
+	}
+	return resp, err
+}
+
+// ReadDataSource reads a data source.
+func (p printable) ReadDataSource(ctx context.Context, req *tfprotov6.ReadDataSourceRequest) (*tfprotov6.ReadDataSourceResponse, error) {
+	resp, err := p.Server.ReadDataSource(ctx, req)
+	if err == nil {
+		clean(resp.Diagnostics)
+	}
+	return resp, err
+}
+
+// PlanAction plans an action.
+func (p printable) PlanAction(ctx context.Context, req *tfprotov6.PlanActionRequest) (*tfprotov6.PlanActionResponse, error) {
+	resp, err := p.Server.PlanAction(ctx, req)
+	if err == nil {
+		clean(resp.Diagnostics)
+	}
+	return resp, err
+}
+
+// ListResource lists what is there.
+func (p printable) ListResource(ctx context.Context, req *tfprotov6.ListResourceRequest) (*tfprotov6.ListResourceServerStream, error) {
+	stream, err := p.Server.ListResource(ctx, req)
+	if err == nil {
+		stream.Results = each(stream.Results, func(result *tfprotov6.ListResourceResult) {
+			result.DisplayName = text(result.DisplayName, longestSummary)
+			clean(result.Diagnostics)
+		})
+	}
+	return stream, err
+}
+
+// InvokeAction carries an action out.
+func (p printable) InvokeAction(ctx context.Context, req *tfprotov6.InvokeActionRequest) (*tfprotov6.InvokeActionServerStream, error) {
+	stream, err := p.Server.InvokeAction(ctx, req)
+	if err == nil {
+		stream.Events = each(stream.Events, func(event *tfprotov6.InvokeActionEvent) {
+			switch said := event.Type.(type) {
+			case tfprotov6.ProgressInvokeActionEventType:
+				said.Message = text(said.Message, longestSummary)
+				event.Type = said
+			case tfprotov6.CompletedInvokeActionEventType:
+				clean(said.Diagnostics)
+			}
+		})
+	}
+	return stream, err
+}
+
+// each changes what a sequence yields.
+func each[T any](sequence iter.Seq[T], change func(*T)) iter.Seq[T] {
+	return func(yield func(T) bool) {
+		for item := range sequence {
+			if change(&item); !yield(item) {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,120 @@
+package storagefiles
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+// Census finds the files of the cluster, those of a storage that nodes share once.
+type Census struct {
+	Client *proxmox.Client
+	// Node and Storage narrow it down; "" does not.
+	Node, Storage string
+	// Contents are the kinds of content that are looked at.
+	Contents []string
+	// Wants tells which files are meant.
+	Wants func(proxmox.Volume) bool
+
+	found []Found
+	// shared are the storages that nodes share and that were read.
+	shared map[string]bool
+	missed []missed
+}
+
+// missed is a storage that a node could not read.
+type missed struct {
+	storage proxmox.NodeStorage
+	err     error
+}
+
+// Search returns the files, by node and volume id, and what could not be looked at.
+func (c *Census) Search(ctx context.Context) (found []Found, gaps []error, err error) {
+	c.shared = map[string]bool{}
+	nodes, err := c.Client.View.Nodes(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	nodes = slices.Clone(nodes)
+	slices.SortFunc(nodes, func(a, b proxmox.Node) int { return strings.Compare(a.Node, b.Node) })
+	for _, node := range nodes {
+		if c.Node != "" && c.Node != node.Node {
+			continue
+		}
+		if err := c.on(ctx, node); err != nil {
+			gaps = append(gaps, fmt.Errorf("images that only node %s can read are not listed: %w", node.Node, err))
+		}
+	}
+	if err := ctx.Err(); err != nil {
+		return nil, nil, err
+	}
+	if c.shared[c.Storage] {
+		return c.found, nil, nil // Any node has shown all there is.
+	}
+	for _, each := range c.missed {
+		if !c.shared[each.storage.Storage] {
+			gaps = append(gaps, each.err)
+		}
+	}
+	return c.found, gaps, nil
+}
+
+// Shared reports whether a storage was read that nodes share.
+func (c *Census) Shared(storage string) bool { return c.shared[storage] }
+
+// on looks at the storages of a node that may hold such files.
+func (c *Census) on(ctx context.Context, node proxmox.Node) error {
+	if !node.Online() {
+		return errors.New("it is offline")
+	}
+	storages, err := c.Client.View.Storages(ctx, node.Node)
+	if err != nil {
+		return err
+	}
+	for _, storage := range storages {
+		if !c.holds(storage) || c.shared[storage.Storage] {
+			continue
+		}
+		files, err := c.read(ctx, node.Node, storage)
+		if err != nil {
+			err = fmt.Errorf("images of storage %s on node %s are not listed: %w", storage.Storage, node.Node, err)
+			c.missed = append(c.missed, missed{storage, err})
+			continue
+		}
+		c.shared[storage.Storage] = bool(storage.Shared)
+		c.found = append(c.found, files...)
+	}
+	return nil
+}
+
+func (c *Census) holds(storage proxmox.NodeStorage) bool {
+	return bool(storage.Enabled) && slices.ContainsFunc(c.Contents, storage.Allows) && (c.Storage == "" || c.Storage == storage.Storage)
+}
+
+// read lists the files of one storage, as a node sees them.
+func (c *Census) read(ctx context.Context, node string, storage proxmox.NodeStorage) ([]Found, error) {
+	if !storage.Active {
+		return nil, errors.New("the storage is not active")
+	}
+	var found []Found
+	for _, content := range c.Contents {
+		if !storage.Allows(content) {
+			continue
+		}
+		volumes, err := c.Client.View.Files(ctx, node, storage.Storage, content)
+		if err != nil {
+			return nil, err
+		}
+		for _, volume := range volumes {
+			if c.Wants(volume) {
+				found = append(found, Found{node, volume})
+			}
+		}
+	}
+	slices.SortFunc(found, func(a, b Found) int { return strings.Compare(a.VolID, b.VolID) })
+	return found, nil
+}

@@ -1,0 +1,294 @@
+package explain
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/privileges"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+)
+
+// explanation is what a user needs to know of an error.
+type explanation struct {
+	// cause is the reason in a few words, for the summary.
+	cause string
+	// said is what the client or PVE says about it; the error's own text when
+	// it is empty.
+	said string
+	// remedy says what to do, and may be empty.
+	remedy string
+}
+
+// explain finds the cause of an error. The first that matches is the most
+// particular one.
+func explain(err error) explanation {
+	for _, find := range []func(error) (explanation, bool){
+		fence, ownership, foreignVolume, creation, keptLost, boundary, stopped, interrupted, withoutQuorum, lostAnswer, connection, signingIn, refused, conflict, missing, late,
+	} {
+		if e, ok := find(err); ok {
+			e.said = withLog(err, e.said)
+			return e
+		}
+	}
+	return explanation{said: withLog(err, "")}
+}
+
+// withLog appends to what is said of a failed task the end of its log.
+func withLog(err error, said string) string {
+	if said == "" {
+		said = err.Error()
+	}
+	var task *apierrors.TaskError
+	if !errors.As(err, &task) || len(task.LogTail) == 0 {
+		return said
+	}
+	return fmt.Sprintf("%s\n\nLast lines of the task log (%s):\n  %s", said, task.UPID, strings.Join(task.LogTail, "\n  "))
+}
+
+// keptLost explains what to do where there is nothing left to keep. It is the user who
+// says that data are given up.
+func keptLost(err error) (explanation, bool) {
+	var lost *lifecycle.KeptLostError
+	if !errors.As(err, &lost) {
+		return explanation{}, false
+	}
+	return explanation{
+		cause: "a volume in reinstall.keep is missing",
+		remedy: fmt.Sprintf("The container that had %[1]s was destroyed, or the volume was removed from it, outside Terraform. Nothing was changed. "+
+			"If the volume cannot be recovered, remove %[1]s from reinstall.keep and apply: the container gets a new, empty volume there.", lost.Slot),
+	}, true
+}
+
+// stopped explains what was given up together with its task.
+func stopped(err error) (explanation, bool) {
+	var task *proxmox.StoppedError
+	if !errors.As(err, &task) {
+		return explanation{}, false
+	}
+	const rest = "The partial file was removed. "
+	if errors.Is(err, context.DeadlineExceeded) {
+		return explanation{cause: "timed out", remedy: rest + "Increase timeouts on the resource or the provider, and apply again."}, true
+	}
+	return explanation{cause: "it was interrupted", remedy: rest + "Apply again."}, true
+}
+
+func interrupted(err error) (explanation, bool) {
+	var wait *apierrors.InterruptedError
+	if !errors.As(err, &wait) {
+		return explanation{}, false
+	}
+	return explanation{
+		cause:  "stopped waiting for a task that may still be running",
+		said:   fmt.Sprintf("The task %s may still be running: %v.", wait.UPID, wait.Err),
+		remedy: "Nothing is lost: the task continues in Proxmox VE, and the next apply checks its result. If the wait timed out, increase the resource's timeouts.",
+	}, true
+}
+
+func lostAnswer(err error) (explanation, bool) {
+	var lost *apierrors.LostAnswerError
+	if !errors.As(err, &lost) {
+		return explanation{}, false
+	}
+	return explanation{
+		cause: "the response from Proxmox VE was lost",
+		said:  fmt.Sprintf("%s %s was sent, but the connection closed before the response arrived: %v.", lost.Method, lost.Path, lost.Err),
+		remedy: "It may or may not have been done. The next plan shows which; " +
+			"apply again once the node can be reached.",
+	}, true
+}
+
+// connection explains what kept the client from getting an answer at all.
+func connection(err error) (explanation, bool) {
+	var (
+		certificate *apierrors.TLSError
+		cluster     *apierrors.ClusterMismatchError
+	)
+	switch {
+	case errors.As(err, &certificate):
+		return explanation{
+			cause:  certificate.Cause,
+			said:   fmt.Sprintf("%s: %s.", certificate.Endpoint, certificate.Problem),
+			remedy: Sentence(certificate.Remedy),
+		}, true
+	case errors.As(err, &cluster):
+		return explanation{
+			cause:  "the endpoint belongs to another cluster",
+			said:   Sentence(cluster.Error()),
+			remedy: "No other request was sent to it. Correct endpoint or fallback_endpoints, or update cluster if the cluster was renamed.",
+		}, true
+	case apierrors.IsUnavailable(err):
+		return explanation{
+			cause: "the node cannot be reached",
+			remedy: "The state is unchanged. Check that the endpoint is correct, that the node is up and that port 8006 is reachable from here. " +
+				"To fail over to other nodes, set fallback_endpoints.",
+		}, true
+	default:
+		return explanation{}, false
+	}
+}
+
+// refused explains why the token may not do it.
+func refused(err error) (explanation, bool) {
+	if apierrors.IsUnauthorized(err) {
+		return explanation{
+			cause: "the API token is not accepted",
+			said:  answered(err),
+			remedy: "The token was deleted or has expired, its secret was regenerated, or the id names another token or realm. " +
+				"Check token_id (user@realm!name), list the tokens with `pveum user token list <user>@<realm>`, and set the matching secret.",
+		}, true
+	}
+	if !apierrors.IsPermission(err) {
+		return explanation{}, false
+	}
+	where, lacking, known := privileges.Refused(err)
+	if !known {
+		return explanation{
+			cause:  "permission denied",
+			remedy: "Operations that are restricted to root@pam are denied to every API token, even to root's own.\n\n" + Separation,
+		}, true
+	}
+	if tag, ok := apierrors.RefusedTag(err); ok {
+		return refusedTag(tag, where, lacking[0]), true
+	}
+	return explanation{
+		cause:  fmt.Sprintf("the API token lacks %s on %s", strings.Join(lacking, " or "), where),
+		remedy: grant(where, lacking),
+	}, true
+}
+
+// refusedTag explains that not everybody gives and takes every tag.
+func refusedTag(tag, where, privilege string) explanation {
+	return explanation{
+		cause: fmt.Sprintf("the API token lacks %s on %s, which the tag %q requires", privilege, where, tag),
+		remedy: "The tag is a registered tag, or the cluster restricts which tags users may add and remove (registered-tags and user-tag-access, in " +
+			"Proxmox VE under Datacenter, Options). Choose another tag, allow this one there, or grant the privilege, which also allows changing " +
+			"the cluster's settings.\n\n" + Separation,
+	}
+}
+
+// grant says what privileges are for and how to give the first of them.
+func grant(where string, lacking []string) string {
+	var text strings.Builder
+	for _, privilege := range lacking {
+		if purposes := privileges.Purposes(where, privilege); len(purposes) > 0 {
+			fmt.Fprintf(&text, "%s is needed to %s.\n", privilege, strings.Join(purposes, ", to "))
+		}
+	}
+	fmt.Fprintf(&text, "Give the token a role with %s, for example:\n  pveum role add Terraform --privs %q\n  pveum acl modify %s --tokens "+
+		"'<user>@<realm>!<name>' --roles Terraform\n(--users '<user>@<realm>' if you log in with a password).\n\n",
+		strings.Join(lacking, " or "), lacking[0], where)
+	if slices.Contains(lacking, "Datastore.Allocate") {
+		text.WriteString("It also allows deleting backups, templates and disks, and editing the storage: grant it on a dedicated storage that contains only seeds.\n\n")
+	}
+	if strings.HasPrefix(where, "/vms/") {
+		text.WriteString("If the guest is in a pool, grant it on /pool/<pool> instead: that applies to all guests in the pool, including a replacement of this " +
+			"one, until they leave the pool.\n\n")
+	}
+	return text.String() + Separation
+}
+
+// answered repeats the bare answer of PVE.
+func answered(err error) string {
+	var answer *apierrors.Error
+	if !errors.As(err, &answer) {
+		return ""
+	}
+	return fmt.Sprintf("%s %s returned %d %s", answer.Method, answer.Path, answer.Status, Sentence(answer.Reason))
+}
+
+// Separation is what surprises most about tokens, in a sentence.
+const Separation = "A token with privilege separation does not inherit its user's privileges: each privilege must be granted both to the token and to the user."
+
+// conflict explains what somebody else did or is doing.
+func conflict(err error) (explanation, bool) {
+	var locked *proxmox.LockedError
+	switch {
+	case apierrors.IsDigestMismatch(err):
+		return explanation{
+			cause:  "it was changed concurrently",
+			remedy: "Nothing was written. Apply again: the new plan includes the other change.",
+		}, true
+	case apierrors.IsLockTimeout(err):
+		return explanation{
+			cause:  "timed out waiting for another operation's lock",
+			remedy: "Nothing was started. Apply again; if it happens often, set limits.tasks_per_storage or lower -parallelism.",
+		}, true
+	case errors.As(err, &locked) || apierrors.IsLocked(err):
+		return explanation{
+			cause: "the guest is locked by another operation",
+			remedy: "A backup, clone, migration or snapshot is in progress. Apply again when it has finished. " +
+				"To remove a stale lock after a crash, run `qm unlock <vmid>` on the node, or `pct unlock <vmid>` for a container.",
+		}, true
+	case apierrors.IsStillRunning(err):
+		return explanation{
+			cause: "the guest did not shut down in time",
+			remedy: "Its operating system hangs or ignores the shutdown request. Increase stop.shutdown_timeout, or force a stop in Proxmox VE. " +
+				"If this was a reboot to apply pending changes, start the guest there afterwards.",
+		}, true
+	case apierrors.IsExists(err):
+		return explanation{
+			cause:  "it already exists and is not managed by this resource",
+			remedy: "Existing objects are never taken over automatically. Choose another id or name, or import it to manage it here.",
+		}, true
+	default:
+		return explanation{}, false
+	}
+}
+
+// missing explains what PVE does not have, or has no room for.
+func missing(err error) (explanation, bool) {
+	switch {
+	case apierrors.IsContentRefused(err):
+		return explanation{
+			cause: "the storage does not allow this content type",
+			remedy: "Choose another storage, or enable the content type: `pvesm set <storage> --content …` replaces the whole list. " +
+				"VM disks need images, ISO images need iso, and container volumes need rootdir.",
+		}, true
+	case apierrors.IsNoStorage(err):
+		return explanation{
+			cause:  "the node has no such storage",
+			remedy: "The storage does not exist, is disabled, or is not available on this node. `pvesm status` on the node lists its storages.",
+		}, true
+	case apierrors.IsNoBridge(err):
+		return explanation{
+			cause:  "the node has no such bridge",
+			remedy: "The proxmox_node data source lists a node's bridges. Bridges are configured per node, and a guest starts only on a node that has its bridge.",
+		}, true
+	case apierrors.IsNoSpace(err):
+		return explanation{
+			cause:  "the storage is full",
+			remedy: "Free space on it, or choose another storage. Anything partly created is removed by Proxmox VE or shows in the next plan.",
+		}, true
+	case apierrors.IsNotImplemented(err):
+		return explanation{
+			cause:  "this version of Proxmox VE does not support the API call",
+			remedy: "The provider needs Proxmox VE 8.4 or 9.",
+		}, true
+	case apierrors.IsNotFound(err):
+		return explanation{
+			cause:  cmp.Or(apierrors.NotFound(err), "it does not exist"),
+			remedy: "Check its name or id. If another resource creates it, add a reference or depends_on to that resource.",
+		}, true
+	default:
+		return explanation{}, false
+	}
+}
+
+// late explains what ended before Proxmox VE had given an answer.
+func late(err error) (explanation, bool) {
+	const after = "Tasks that Proxmox VE has already started continue, and the next plan shows their result. "
+	switch {
+	case errors.Is(err, context.Canceled):
+		return explanation{cause: "it was interrupted", remedy: after + "Apply again."}, true
+	case errors.Is(err, context.DeadlineExceeded):
+		return explanation{cause: "timed out", remedy: after + "Increase timeouts on the resource or the provider, and apply again."}, true
+	default:
+		return explanation{}, false
+	}
+}

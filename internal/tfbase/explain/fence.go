@@ -1,0 +1,57 @@
+package explain
+
+import (
+	"cmp"
+	"errors"
+
+	"terraform-provider-proxmox/internal/fencing"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+// fence explains what a fence was refused for, and what could not be proven of
+// one that was begun.
+func fence(err error) (explanation, bool) {
+	var begun *fencing.BegunError
+	var refusal *proxmox.FenceRefusal
+	var unproven *fencing.UnprovenError
+	var unfit *lifecycle.UnfitError
+	switch {
+	case errors.As(err, &begun):
+		return explainBegun(begun), true
+	case errors.Is(err, proxmox.ErrFenceScope):
+		return explanation{
+			cause: "it is not in the fence scope",
+			said:  Sentence(err.Error()) + " Nothing was stopped.",
+			remedy: "Fencing can stop unmanaged guests, so its targets must be listed in the provider block: fence_scope = { vmids = [101] } for guests, " +
+				"fence_scope = { nodes = [\"pve2\"] } for nodes.",
+		}, true
+	case errors.As(err, &unfit):
+		return explanation{cause: "the command is not possible for this guest or its current state", said: Sentence(unfit.Error()) + " Nothing was done."}, true
+	case errors.As(err, &refusal):
+		e := explanation{
+			cause: "the check " + refusal.Check + " failed",
+			said:  Sentence(refusal.Error()) + " Nothing was stopped.",
+		}
+		if refusal.Err != nil {
+			e.remedy = explain(refusal.Err).remedy
+		}
+		return e, true
+	case errors.As(err, &unproven):
+		return explanation{
+			cause: "the result could not be verified",
+			remedy: "The operation was started and continues in Proxmox VE. Do not proceed with anything that relies on the fence: apply again to check " +
+				"again, or verify it by other means.",
+		}, true
+	default:
+		return explanation{}, false
+	}
+}
+
+// explainBegun adds to the cause what the fence has done by now.
+func explainBegun(begun *fencing.BegunError) explanation {
+	e := explain(begun.Err)
+	e.cause = cmp.Or(e.cause, "it failed after it had started")
+	e.said += "\n\n" + Sentence(begun.Outcome())
+	return e
+}

@@ -1,0 +1,52 @@
+package explain
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/privileges"
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+// AddLacks adds one error that names all privileges that are known to be
+// missing for an action, given in the infinitive, and reports whether there are
+// any. What may be held is left to the call that needs it.
+func AddLacks(diags *diag.Diagnostics, action string, held proxmox.Permissions, lacks []privileges.Lack) bool {
+	var lines []string
+	for _, lack := range lacks {
+		if lack.Proof == privileges.Missing {
+			lines = append(lines, lackLine(lack))
+		}
+	}
+	if len(lines) == 0 {
+		return false
+	}
+	if held.Empty() {
+		diags.AddError("Cannot "+action+": the API token has no privileges",
+			"The token is valid, but nothing is granted to it.\n\n"+Separation+"\n\nGrant roles to the token itself (`pveum acl modify <path> --tokens '<user>@<realm>!<name>' --roles <role>`) as well as to its "+
+				"user, or turn off privilege separation (`pveum user token modify <user>@<realm> <name> --privsep 0`) so that it has its user's "+
+				"privileges.\n\nRequired privileges:\n"+strings.Join(lines, "\n"))
+		return true
+	}
+	diags.AddError(fmt.Sprintf("Cannot %s: the API token lacks %s", action, Plural(len(lines), "a privilege", "privileges")),
+		"These are missing:\n"+strings.Join(lines, "\n")+"\n\nA name in braces is a placeholder for any object of that kind. Privileges granted on a pool apply to its guests.\n\n"+Separation)
+	return true
+}
+
+func lackLine(lack privileges.Lack) string {
+	line := fmt.Sprintf("  %s on %s, to %s", lack.Privilege, lack.Path, lack.Need.Why)
+	if lack.Capability != "" {
+		line += " (" + lack.Capability + ")"
+	}
+	return line
+}
+
+// Plural picks the word that fits a count.
+func Plural(n int, one, many string) string {
+	if n == 1 {
+		return one
+	}
+	return many
+}

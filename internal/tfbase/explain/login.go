@@ -1,0 +1,34 @@
+package explain
+
+import (
+	"errors"
+	"fmt"
+
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+)
+
+// signingIn explains why a user with a password is not let in. What kept the
+// answer from coming is explained as it is for any other call.
+func signingIn(err error) (explanation, bool) {
+	var refused *apierrors.SignInError
+	switch {
+	case !errors.As(err, &refused):
+		return explanation{}, false
+	case refused.SecondFactor:
+		return explanation{
+			cause: "the account requires a second factor",
+			said:  Sentence(refused.Error()),
+			remedy: fmt.Sprintf("Create an API token, which needs no second factor (for example `pveum user token add %s terraform`), and set token_id and token_secret.",
+				refused.User),
+		}, true
+	case apierrors.IsUnauthorized(err):
+		return explanation{
+			cause: "the user or password is not accepted",
+			said:  Sentence(fmt.Sprintf("Proxmox VE rejected the login of %s", refused.User)),
+			remedy: "Check the password, the realm after the @ (pam for the node's Linux users, pve for users created in Proxmox VE), and that the account " +
+				"is enabled and has not expired. The password was tried once and is not tried again in this run.",
+		}, true
+	default:
+		return explanation{}, false
+	}
+}

@@ -1,0 +1,185 @@
+package explain
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+// ownership explains why a guest is left alone.
+func ownership(err error) (explanation, bool) {
+	var (
+		abandoned *lifecycle.AbandonedError
+		refusal   *proxmox.OwnershipError
+	)
+	if errors.As(err, &abandoned) {
+		return explanation{
+			cause: "the guest has a stale lock from a task that is no longer running",
+			said:  Sentence(abandoned.Error()),
+			remedy: fmt.Sprintf("An API token cannot remove this lock. As root on node %[1]s, run `%[2]s unlock %[3]d`; if the guest is incomplete and not needed, also "+
+				"run `%[2]s destroy %[3]d`. Then apply again.",
+				abandoned.Node, toolOf(abandoned.Kind), abandoned.VMID),
+		}, true
+	}
+	if !errors.As(err, &refusal) {
+		return explanation{}, false
+	}
+	return explanation{
+		cause:  standingCause(refusal),
+		said:   Sentence(refusal.Error()),
+		remedy: standingRemedy(refusal),
+	}, true
+}
+
+// creation explains why a guest is not made.
+func creation(err error) (explanation, bool) {
+	var (
+		unfinished *lifecycle.UnfinishedError
+		taken      *proxmox.TakenError
+		exhausted  *proxmox.ExhaustedError
+		ledger     *proxmox.NoLedgerError
+	)
+	switch {
+	case errors.As(err, &ledger):
+		return explanation{
+			cause: "its VMID cannot be reserved",
+			said:  Sentence(ledger.Error()),
+			remedy: fmt.Sprintf("Create the pool of defaults.pool with proxmox_connection (pool = %q, and make the guests depend on it), and grant Pool.Allocate and "+
+				"Pool.Audit on /pool/%s with propagation.", ledger.Pool, ledger.Pool),
+		}, true
+	case errors.As(err, &unfinished):
+		return explanation{
+			cause: "an earlier run left it unfinished",
+			said:  Sentence(unfinished.Error()),
+			remedy: fmt.Sprintf("To finish it: `terraform import <address> %d`, then apply. To start over: destroy %s %d in Proxmox VE, then apply.",
+				unfinished.VMID, unfinished.Kind, unfinished.VMID),
+		}, true
+	case errors.As(err, &taken):
+		return explanation{
+			cause: "the VMID is already in use",
+			said:  Sentence(taken.Error()),
+			remedy: "Choose another vmid, or omit it to get a free one. If the VMID belongs to the guest that this one replaces, remove " +
+				"create_before_destroy from this resource and from those that depend on it, which pass it on: two guests cannot have the same VMID.",
+		}, true
+	case errors.As(err, &exhausted) && exhausted.Entry != "":
+		return explanation{
+			cause: "vmid_range is exhausted",
+			said:  Sentence(exhausted.Error()),
+			remedy: fmt.Sprintf("A guest with that VMID was created and destroyed, or the pool was created manually. "+
+				"To use the ids below it, run `pveum pool delete %s` on a node; ids of destroyed guests may then be reused. Or raise vmid_range.last.", exhausted.Entry),
+		}, true
+	case errors.As(err, &exhausted):
+		return explanation{
+			cause:  "vmid_range is exhausted",
+			said:   Sentence(exhausted.Error()),
+			remedy: "Raise vmid_range.last, or PROXMOX_VMID_RANGE if the range is set there.",
+		}, true
+	case errors.Is(err, proxmox.ErrNoRange):
+		return explanation{cause: "no VMID range is configured", remedy: RangeRemedy}, true
+	default:
+		return explanation{}, false
+	}
+}
+
+// boundary explains what is refused without asking Proxmox VE.
+func boundary(err error) (explanation, bool) {
+	var outside *proxmox.OutOfRangeError
+	switch {
+	case errors.As(err, &outside):
+		return explanation{
+			cause:  "the VMID is outside the configured range",
+			said:   Sentence(outside.Error()),
+			remedy: "Guests are created only in vmid_range, and templates only in template_range. Choose a vmid in that range, or widen the range.",
+		}, true
+	case errors.Is(err, lifecycle.ErrProtected):
+		return explanation{
+			cause: "it is protected",
+			remedy: "Nothing was stopped or destroyed. Set protection = false and apply that first, even if protection was enabled in Proxmox VE or " +
+				"inherited from the template.",
+		}, true
+	default:
+		return explanation{}, false
+	}
+}
+
+// toolOf is the command for guests of a kind on their node.
+func toolOf(kind proxmox.Kind) string {
+	if kind == proxmox.KindContainer {
+		return "pct"
+	}
+	return "qm"
+}
+
+func standingCause(refusal *proxmox.OwnershipError) string {
+	switch refusal.Standing {
+	case proxmox.Damaged:
+		return "the guest's ownership marker is missing"
+	case proxmox.Stub:
+		return "the guest is being cloned or destroyed"
+	case proxmox.Stranger:
+		return "the guest is not managed by this provider"
+	case proxmox.Gone:
+		if refusal.UID == "" {
+			return "there is no such guest"
+		}
+		return "the guest does not exist any more"
+	case proxmox.Unreadable:
+		return "the API token may not read the guest"
+	case proxmox.Unreachable:
+		return "the guest's node cannot be reached"
+	case proxmox.OutOfRange:
+		return "the guest is outside vmid_range"
+	case proxmox.Ours, proxmox.Unfinished:
+	}
+	return "the guest may not be changed"
+}
+
+func standingRemedy(refusal *proxmox.OwnershipError) string {
+	switch refusal.Standing {
+	case proxmox.Damaged:
+		return "The line that marks the guest as managed by this provider was deleted from its description. " +
+			"Set restore_marker = true in the guest's own resource, or add the marker to the guest's description (Notes) on a line of its own, and apply again."
+	case proxmox.Stub:
+		return "Apply again when that has finished."
+	case proxmox.Stranger:
+		if refusal.UID == "" {
+			return "Nothing was done to it. The provider changes only guests that it created or adopted: " +
+				fmt.Sprintf("to adopt this one, import it with the id adopt:%d and apply.", refusal.VMID)
+		}
+		return "Another guest has taken the VMID, or its description has another guest's marker. Nothing was done to it. " +
+			"The next plan shows the original guest as deleted."
+	case proxmox.Gone:
+		if refusal.UID == "" {
+			return "Check its VMID. If another resource creates it, add a reference or depends_on to that resource."
+		}
+		return "The next plan shows it as deleted."
+	case proxmox.Unreadable:
+		return fmt.Sprintf("Give the token VM.Audit on /vms/%d or on the guest's pool, then apply again. "+
+			"Privileges granted on a pool stop applying when the guest leaves the pool.", refusal.VMID)
+	case proxmox.Unreachable:
+		return "Its last known state is kept. Apply again when the node is back."
+	case proxmox.OutOfRange:
+		return "Guests are managed only in vmid_range, and templates only in template_range. " +
+			"If the range was narrowed, widen it again, or remove the guest from the state with `terraform state rm` or a `removed` block."
+	case proxmox.Ours, proxmox.Unfinished:
+	}
+	return ""
+}
+
+// Sentence begins a text with a capital and ends it with a full stop.
+func Sentence(text string) string {
+	if text == "" {
+		return ""
+	}
+	if !strings.ContainsAny(text[len(text)-1:], ".!?") {
+		text += "."
+	}
+	return strings.ToUpper(text[:1]) + text[1:]
+}
+
+// RangeRemedy says how to configure vmid_range.
+const RangeRemedy = "The provider creates, changes and destroys guests only inside a VMID range reserved for it. " +
+	"Set it in the provider block, for example vmid_range = { first = 20000, last = 20999 }, or in the environment: PROXMOX_VMID_RANGE=20000-20999."

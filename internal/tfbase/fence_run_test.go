@@ -1,0 +1,26 @@
+package tfbase
+
+import (
+	"reflect"
+	"testing"
+
+	"terraform-provider-proxmox/internal/fencing"
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+// Two fences may have one target, and the later one finds stopped what the earlier
+// one has taken.
+func TestFenceRunForgetsNothing(t *testing.T) {
+	t.Parallel()
+	took := fencing.Before{Guests: []fencing.Guest{{Kind: proxmox.KindVM, VMID: 101}}, LinksUp: []string{}}
+	for name, order := range map[string][]fencing.Before{"first": {took, {}}, "last": {{}, took}} {
+		var run FenceRun
+		for _, each := range order {
+			run.Saw("here", each)
+		}
+		run.Saw("elsewhere", fencing.Before{})
+		if got := run.Seen("here"); !reflect.DeepEqual(got.Guests, took.Guests) || !run.Seen("elsewhere").IsEmpty() {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}

@@ -1,0 +1,74 @@
+package validators
+
+import (
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+)
+
+const (
+	userPattern  = `[^\s:/[:cntrl:]]+@[A-Za-z][A-Za-z0-9._-]+`
+	tokenPattern = `[A-Za-z][A-Za-z0-9._-]+` //nolint:gosec // The form of a name, and no secret.
+	groupPattern = `[A-Za-z0-9._-]+`
+)
+
+var (
+	userID    = regexp.MustCompile(`^` + userPattern + `$`)
+	tokenName = regexp.MustCompile(`^` + tokenPattern + `$`)
+	groupName = regexp.MustCompile(`^` + groupPattern + `$`)
+	realmName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]+$`)
+	principal = regexp.MustCompile(`^(@` + groupPattern + `|` + userPattern + `(!` + tokenPattern + `)?)$`)
+	acPath    = regexp.MustCompile(`^/((access|mapping|nodes|pool|sdn|storage|vms)(/[^/\s]+)*)?$`)
+)
+
+// Time accepts a moment as Terraform's functions write one.
+func Time() validator.String {
+	return matching(`a time such as "2027-01-31T00:00:00Z"`, func(s string) bool {
+		_, err := time.Parse(time.RFC3339, s)
+		return err == nil
+	})
+}
+
+// UserID accepts a user with its realm.
+func UserID() validator.String {
+	return matching(`a user with its realm, such as "ann@pve"`, userID.MatchString)
+}
+
+// TokenName accepts the name of an API token, without its user.
+func TokenName() validator.String {
+	return matching("a letter, then one or more letters, digits, dots, hyphens or underscores", tokenName.MatchString)
+}
+
+// GroupName accepts the name of a group of users.
+func GroupName() validator.String {
+	return matching("letters, digits, dots, hyphens and underscores", groupName.MatchString)
+}
+
+// RealmName accepts the name of a realm.
+func RealmName() validator.String {
+	return matching("a letter, then one or more letters, digits, dots, hyphens or underscores", realmName.MatchString)
+}
+
+// RoleName accepts the name of a role that is not Proxmox VE's own.
+func RoleName() validator.String {
+	return matching("letters, digits, dots, hyphens and underscores, and not begin with PVE", func(s string) bool {
+		return groupName.MatchString(s) && !strings.HasPrefix(strings.ToUpper(s), "PVE")
+	})
+}
+
+// Principal accepts whom rights are given to. Of root@pam Proxmox VE keeps none, who has
+// all of them.
+func Principal() validator.String {
+	return matching(`a user ("ann@pve"), one of its tokens ("ann@pve!ci") or a group ("@ops"), and not root@pam, who has all rights, nor a user whose id begins with @ or has a comma or a semicolon`, func(s string) bool {
+		// PVE splits the principals of an ACL entry at these, and reads a leading @ as a group.
+		isAmbiguous := strings.ContainsAny(s, ",;") || strings.HasPrefix(s, "@") && strings.Count(s, "@") > 1
+		return principal.MatchString(s) && s != "root@pam" && !isAmbiguous
+	})
+}
+
+// AccessPath accepts a path of the access control.
+func AccessPath() validator.String {
+	return matching(`a path such as "/", "/vms/100", "/pool/web" or "/storage/local", without a slash at its end`, acPath.MatchString)
+}
