@@ -181,7 +181,7 @@ linters:
     generated: strict
     presets: [std-error-handling]
     rules:
-      - path: _test\.go
+      - path: _test\.go|^internal/acctest/objecttest/
         linters: [funlen, gosec, noctx, unparam, bodyclose]
       # The lab speaks PVE's texts.
       - path: ^pvelab/

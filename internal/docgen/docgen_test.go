@@ -19,7 +19,6 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/provider"
-	"terraform-provider-proxmox/internal/resources/cluster"
 )
 
 func TestMain(m *testing.M) { acctest.Main(m) }
@@ -76,7 +75,7 @@ func TestImportsAreShown(t *testing.T) {
 	t.Parallel()
 
 	found := read(t)
-	for _, kind := range cluster.Kinds() {
+	for _, kind := range provider.ObjectKinds() {
 		if kind.IsAlways() {
 			delete(found.ResourceSchemas, "proxmox_"+kind.Name) // It is always there.
 		}

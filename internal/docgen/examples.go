@@ -11,14 +11,14 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"terraform-provider-proxmox/internal/engine/objects"
-	"terraform-provider-proxmox/internal/resources/cluster"
+	"terraform-provider-proxmox/internal/provider"
 )
 
 // writeExamples writes what follows from the example of each kind of objects around guests:
 // how its first resource is imported, and how all are listed. Names that it has to say stand
 // there as they are, not as references.
 func writeExamples(examples string) error {
-	for _, kind := range cluster.Kinds() {
+	for _, kind := range provider.ObjectKinds() {
 		if kind.IsAlways() {
 			continue // There is nothing to import or to list.
 		}

@@ -7,7 +7,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/privileges"
-	"terraform-provider-proxmox/internal/resources/cluster"
+	"terraform-provider-proxmox/internal/provider"
 )
 
 // page is what a page of the documentation says beside its schema.
@@ -39,12 +39,12 @@ var fencing = []string{"vm.stop", "vm.start", "vm.link-down", "vm.link-up", "nod
 func pageOf(name string) (page, bool) {
 	kind := name[strings.Index(name, "/proxmox_")+len("/proxmox_"):]
 	if strings.HasPrefix(name, "data-sources/") {
-		i := slices.IndexFunc(cluster.Kinds(), func(k *objects.Kind) bool { return k.Plural == kind })
+		i := slices.IndexFunc(provider.ObjectKinds(), func(k *objects.Kind) bool { return k.Plural == kind })
 		if i < 0 {
 			about, known := pages[name]
 			return about, known
 		}
-		kind = cluster.Kinds()[i].Name // It lists them.
+		kind = provider.ObjectKinds()[i].Name // It lists them.
 	}
 	if c, known := privileges.CapabilityOf(kind); known && c.IsObject() {
 		return page{capabilities: []string{kind}}, true

@@ -13,7 +13,6 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
-	"terraform-provider-proxmox/internal/resources/cluster"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -364,7 +363,7 @@ func TestIdentities(t *testing.T) {
 		"proxmox_vm": {"uid", "vmid"}, "proxmox_container": {"uid", "vmid"}, "proxmox_seed_iso": {"node", "volume_id"}, "proxmox_firewall": {"id", "uid"},
 		"proxmox_image": {"node", "volume_id"}, "proxmox_volume": {"volume_id"},
 	}
-	for _, kind := range cluster.Kinds() {
+	for _, kind := range ObjectKinds() {
 		want["proxmox_"+kind.Name] = slices.Sorted(slices.Values(kind.IDNames()))
 	}
 	for name := range server.Schemas.ListResourceSchemas {

@@ -21,7 +21,6 @@ import (
 	"terraform-provider-proxmox/internal/datasources/replication"
 	"terraform-provider-proxmox/internal/datasources/storage"
 	"terraform-provider-proxmox/internal/datasources/template"
-	"terraform-provider-proxmox/internal/resources/cluster"
 	"terraform-provider-proxmox/internal/resources/connection"
 	"terraform-provider-proxmox/internal/resources/container"
 	"terraform-provider-proxmox/internal/resources/fenceaction"
@@ -39,7 +38,7 @@ import (
 // Resources lists the constructors of the resources, and of the packed variants of
 // those with many attributes.
 func (p *proxmoxProvider) Resources(context.Context) []func() resource.Resource {
-	return append(cluster.Resources(),
+	return append(objectResources(),
 		connection.New,
 		fenceaction.New,
 		func() resource.Resource { return container.New() },
@@ -59,7 +58,7 @@ func (p *proxmoxProvider) Resources(context.Context) []func() resource.Resource 
 
 // DataSources lists the constructors of the data sources.
 func (p *proxmoxProvider) DataSources(context.Context) []func() datasource.DataSource {
-	return append(cluster.DataSources(),
+	return append(objectDataSources(),
 		backups.NewDataSource,
 		container.NewDataSource,
 		firewalllog.NewDataSource,
@@ -96,7 +95,7 @@ func (p *proxmoxProvider) EphemeralResources(context.Context) []func() ephemeral
 // ListResources lists the constructors of the list resources, which `terraform
 // query` asks. CLIs that know none leave them alone.
 func (p *proxmoxProvider) ListResources(context.Context) []func() list.ListResource {
-	return append(cluster.ListResources(),
+	return append(objectListResources(),
 		container.NewList,
 		firewall.NewList,
 		image.NewList,

@@ -1,0 +1,45 @@
+package objecttest
+
+import (
+	"net/http"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+)
+
+// ZoneCourse is the course of an SDN zone.
+var ZoneCourse = Course{
+	Kind: "proxmox_sdn_zone", ID: "lab",
+	NotImported: []string{"ipam"}, // An import reads the default.
+	Config:      protocol.Object{"name": "lab", "vlan": protocol.Object{"bridge": "vmbr0"}},
+	changes:     []protocol.Object{{"mtu": 1496, "nodes": []any{"pve1"}}, {"vlan": protocol.Object{"bridge": "vmbr1"}}},
+	drift:       Call{http.MethodPut, "/cluster/sdn/zones/lab", byhand.Params{"mtu": 1400}}, shows: "mtu",
+}
+
+// ControllerCourse is the course of an SDN controller.
+var ControllerCourse = Course{
+	Kind: "proxmox_sdn_controller", ID: "fabric",
+	Config:  protocol.Object{"name": "fabric", "evpn": protocol.Object{"asn": 65000, "peers": []any{"192.0.2.1", "192.0.2.2"}}},
+	changes: []protocol.Object{{"evpn": protocol.Object{"asn": 65001, "peers": []any{"192.0.2.1"}}}},
+}
+
+// VnetCourse is the course of a VNet.
+var VnetCourse = Course{
+	Kind: "proxmox_sdn_vnet", ID: "web",
+	Before:  []Call{{http.MethodPost, "/cluster/sdn/zones", byhand.Params{"zone": "lab", "type": "vlan", "bridge": "vmbr0"}}},
+	Config:  protocol.Object{"name": "web", "zone": "lab", "tag": 20},
+	changes: []protocol.Object{{"tag": 21, "alias": "The front"}, {"vlan_aware": true}},
+}
+
+// SubnetCourse is the course of a subnet.
+var SubnetCourse = Course{
+	Kind: "proxmox_sdn_subnet", ID: "web/10.7.0.0/24",
+	Before: []Call{
+		{http.MethodPost, "/cluster/sdn/zones", byhand.Params{"zone": "front", "type": "simple"}}, {http.MethodPost, "/cluster/sdn/vnets", byhand.Params{"vnet": "web", "zone": "front"}},
+	},
+	Config: protocol.Object{"vnet": "web", "cidr": "10.7.0.0/24", "gateway": "10.7.0.1", "snat": true, "dhcp_ranges": []any{protocol.Object{"first": "10.7.0.10", "last": "10.7.0.20"}}},
+	changes: []protocol.Object{
+		{"gateway": "10.7.0.2", "snat": nil}, {"dhcp_ranges": []any{protocol.Object{"first": "10.7.0.10", "last": "10.7.0.20"}, protocol.Object{"first": "10.7.0.50", "last": "10.7.0.60"}}, "dhcp_dns_server": "10.7.0.1"}, {"dhcp_ranges": nil},
+	},
+	drift: Call{http.MethodPut, "/cluster/sdn/vnets/web/subnets/front-10.7.0.0-24", byhand.Params{"gateway": "10.7.0.9"}}, shows: "gateway",
+}

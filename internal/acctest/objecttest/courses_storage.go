@@ -1,0 +1,50 @@
+package objecttest
+
+import (
+	"net/http"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/privileges"
+)
+
+// BackupCourse is the course of a backup job.
+var BackupCourse = Course{
+	Kind: "proxmox_backup_job", ID: "nightly",
+	scope: privileges.Scope{"storage": {"local"}, "pool": {"terraform"}, "images": {"local-lvm"}},
+	Config: protocol.Object{
+		"id": "nightly", "schedule": "02:30", "storage": "local", "pool": "terraform", "notes_template": "{{guestname}}",
+		"retention": protocol.Object{"keep_daily": 7, "keep_weekly": 4},
+	},
+	changes: []protocol.Object{
+		{"pool": nil, "all": true, "exclude": []any{9001, 9000}, "retention": protocol.Object{"keep_last": 3}},
+		{"pool": nil, "guests": []any{9000}, "retention": nil, "notes_template": nil, "enabled": false, "mode": "stop", "compress": "zstd"},
+		{"schedule": "sat 03:00", "comment": "Weekly", "fleecing": protocol.Object{"enabled": true, "storage": "local-lvm"}, "protected": true},
+	},
+	drift: Call{http.MethodPut, "/cluster/backup/nightly", byhand.Params{"prune-backups": "keep-daily=1"}}, shows: "retention",
+}
+
+// Theirs makes a guest with a volume that can be replicated.
+var Theirs = []Call{{http.MethodPost, "/nodes/pve1/qemu", byhand.Params{"vmid": 110, "scsi0": "local-zfs:1"}}}
+
+// ReplicationCourse is the course of a replication job.
+var ReplicationCourse = Course{
+	Kind: "proxmox_replication_job", ID: "110-0", Before: Theirs, scope: privileges.Scope{"vmid": {"110"}},
+	Config:  protocol.Object{"id": "110-0", "target": "pve2", "schedule": "*/5"},
+	changes: []protocol.Object{{"schedule": nil, "rate_mbps": 10, "comment": "Slowly"}, {"enabled": false}, {"enabled": true}},
+	drift:   Call{http.MethodPut, "/cluster/replication/110-0", byhand.Params{"rate": 3}}, shows: "rate_mbps",
+}
+
+var storageCourse = Course{
+	Kind: "proxmox_storage", ID: "nas", scope: privileges.Scope{"storage": {"nas"}},
+	Config: protocol.Object{
+		"name": "nas", "nfs": protocol.Object{"server": "192.0.2.1", "export": "/srv/pve", "options": "vers=4.2"},
+		"content": []any{"backup", "iso"}, "retention": protocol.Object{"keep_daily": 7}, "max_protected_backups": 3,
+	},
+	changes: []protocol.Object{
+		{"content": []any{"images"}, "retention": nil, "max_protected_backups": nil, "nodes": []any{"pve1", "pve2"}},
+		{"enabled": false, "nfs": protocol.Object{"server": "192.0.2.1", "export": "/srv/pve"}},
+	},
+	drift: Call{http.MethodPut, "/storage/nas", byhand.Params{"disable": 1}}, shows: "enabled",
+	NotImported: []string{"shared"}, // PVE says so of an import.
+}

@@ -1,0 +1,280 @@
+package objecttest
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/privileges"
+	"terraform-provider-proxmox/internal/provider"
+	"terraform-provider-proxmox/pvelab"
+)
+
+// Run takes the courses of some kinds through every scenario, on each version of PVE that has
+// the kind. A kind without a course fails.
+func Run(t *testing.T, kinds []*objects.Kind) {
+	t.Helper()
+	var chosen []Course
+	for _, kind := range kinds {
+		own := slices.DeleteFunc(slices.Clone(Courses), func(c Course) bool { return c.Kind != "proxmox_"+kind.Name })
+		if len(own) == 0 {
+			t.Errorf("proxmox_%s has no course: add one to internal/acctest/objecttest", kind.Name)
+		}
+		chosen = append(chosen, own...)
+	}
+	for name, check := range map[string]func(*testing.T, []Course){
+		"Course":          checkCourse,
+		"Stranger":        checkStranger,
+		"LostAnswers":     checkLostAnswers,
+		"Killed":          checkKilled,
+		"LeastPrivilege":  checkLeastPrivilege,
+		"RefreshTogether": checkRefreshTogether,
+		"Unknown":         checkUnknown,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			check(t, chosen)
+		})
+	}
+}
+
+// checkCourse makes each object, changes it in place and back, puts right what somebody has
+// changed, imports it, and deletes it.
+func checkCourse(t *testing.T, chosen []Course) {
+	each(t, chosen, func(t *testing.T, c Course, lab *protocol.Lab) {
+		object := lab.Manage(t, c.Kind)
+		Settle(t, lab, object, c.Config)
+		for _, change := range c.changes {
+			plan, diagnostics := object.Plan(t, With(c.Config, change))
+			if plan == nil || plan.Empty() || len(plan.Replace) != 0 {
+				t.Fatalf("%v is no change in place: %s", change, diagnostics)
+			}
+			Settle(t, lab, object, With(c.Config, change))
+			Settle(t, lab, object, c.Config)
+		}
+		if c.shows != "" {
+			c.interfere(t, lab)
+			lab.NextRun(t)
+			object.Refresh(t)
+			if plan, _ := object.Plan(t, c.Config); !slices.Equal(plan.Changes(t), []string{c.shows}) {
+				t.Errorf("what somebody changed shows in %v", plan.Changes(t))
+			}
+			Settle(t, lab, object, c.Config)
+		}
+		for id, identity := range map[string]protocol.Object{c.ID: nil, "": object.Identity(t)} {
+			if c.always {
+				_, diagnostics := lab.Import(t, c.Kind, id, identity)
+				diagnostics.Single(t, "There is nothing to import")
+				continue
+			}
+			imported, diagnostics := lab.Import(t, c.Kind, id, identity)
+			if len(diagnostics) != 0 {
+				t.Fatal(diagnostics)
+			}
+			for name, value := range object.State {
+				if fmt.Sprint(value) != fmt.Sprint(imported.State[name]) && !slices.Contains(c.NotImported, name) {
+					t.Errorf("%s is imported as %v, and is %v", name, imported.State[name], value)
+				}
+			}
+		}
+		Settle(t, lab, object, nil)
+	})
+}
+
+// checkStranger refuses what exists already, in the plan and in the apply, and to delete
+// what is another one.
+func checkStranger(t *testing.T, chosen []Course) {
+	each(t, chosen, func(t *testing.T, c Course, lab *protocol.Lab) {
+		if c.always {
+			t.Skip("it is nobody's")
+		}
+		early := lab.Manage(t, c.Kind)
+		planned, diagnostics := early.Plan(t, c.Config)
+		if planned == nil {
+			t.Fatal(diagnostics)
+		}
+		lab.NextRun(t)
+		object := lab.Manage(t, c.Kind)
+		Settle(t, lab, object, c.Config)
+		if anew, diagnostics := lab.Manage(t, c.Kind).Plan(t, c.Config); anew == nil || !strings.Contains(diagnostics.String(), "terraform untaint") {
+			t.Errorf("one that is tainted cannot be made anew: %s", diagnostics)
+		}
+		lab.NextRun(t)
+		_, diagnostics = lab.Manage(t, c.Kind).Plan(t, c.Config)
+		diagnostics.Single(t, "exists already", "terraform import <address> '"+c.ID+"'")
+		planned.Apply(t).Single(t, "exists already")
+		WantSettled(t, lab, object, c.Config)
+		if c.shows == "" {
+			return
+		}
+		c.interfere(t, lab)
+		lab.NextRun(t)
+		object.Apply(t, nil).Single(t, "was changed since it was last read", c.shows)
+		object.Refresh(t)
+		Settle(t, lab, object, nil)
+	})
+}
+
+// checkLostAnswers loses each answer of each change, and each call on its way.
+func checkLostAnswers(t *testing.T, chosen []Course) {
+	each(t, chosen, func(t *testing.T, c Course, lab *protocol.Lab) {
+		steps := []protocol.Object{c.Config, nil}
+		if len(c.changes) > 0 {
+			steps = []protocol.Object{c.Config, With(c.Config, c.changes[0]), nil}
+		}
+		for _, drop := range []pvelab.Drop{pvelab.DropBefore, pvelab.DropAfter} {
+			fired := 0 // Not every step uses every method.
+			for _, method := range []string{http.MethodPost, http.MethodPut, http.MethodDelete} {
+				object := lab.Manage(t, c.Kind)
+				for _, config := range steps {
+					fault, err := lab.Faults().Add(pvelab.Fault{Method: method, Path: ".*", Drop: drop})
+					protocol.Must(t, err)
+					diagnostics := object.Apply(t, config)
+					fired += lab.Faults().Hits(fault)
+					lab.Faults().Remove(fault)
+					lab.NextRun(t)
+					if len(diagnostics.Errors()) != 0 && drop == pvelab.DropAfter {
+						t.Errorf("%s %s: %s", method, drop, diagnostics)
+					}
+					if config != nil || object.State != nil {
+						Settle(t, lab, object, config)
+					}
+				}
+			}
+			if fired == 0 {
+				t.Errorf("no connection was dropped %s a call", drop)
+			}
+		}
+	})
+}
+
+// checkKilled forgets what a run has made, as one does that is killed: the next one says how
+// to have it.
+func checkKilled(t *testing.T, chosen []Course) {
+	each(t, chosen, func(t *testing.T, c Course, lab *protocol.Lab) {
+		if c.always {
+			t.Skip("the next run does it again")
+		}
+		Settle(t, lab, lab.Manage(t, c.Kind), c.Config)
+		lab.NextRun(t)
+		_, diagnostics := lab.Manage(t, c.Kind).Plan(t, c.Config)
+		diagnostics.Single(t, "the run that created it was killed", c.ID)
+		imported, diagnostics := lab.Import(t, c.Kind, c.ID, nil)
+		if len(diagnostics) != 0 {
+			t.Fatal(diagnostics)
+		}
+		if c.NotImported == nil {
+			WantSettled(t, lab, imported, c.Config)
+		}
+		Settle(t, lab, imported, nil)
+	})
+}
+
+// checkLeastPrivilege goes through a life with exactly the privileges that the guide tells,
+// and wants an error that names the one which is taken away.
+func checkLeastPrivilege(t *testing.T, chosen []Course) {
+	each(t, chosen, func(t *testing.T, c Course, lab *protocol.Lab) {
+		if c.root {
+			t.Skip("no privilege suffices")
+		}
+		capability, _ := privileges.CapabilityOf(strings.TrimPrefix(c.Kind, "proxmox_"))
+		isUsed := func(name string) bool {
+			return slices.ContainsFunc(append(c.changes, c.Config), func(config protocol.Object) bool { return config[name] != nil })
+		}
+		capability.Needs = slices.DeleteFunc(slices.Clone(capability.Needs), func(n privileges.Need) bool { return n.Only != "" && !isUsed(n.Only) })
+		for without := -1; without < len(capability.Needs); without++ {
+			rights := map[string]string{}
+			for i, need := range capability.Needs {
+				if i == without {
+					continue
+				}
+				for _, path := range need.For(c.version).Paths(c.scope) {
+					rights[path] += " " + need.In(c.version)
+				}
+			}
+			lab.Restrict(t, rights)
+			object := lab.Manage(t, c.Kind)
+			diagnostics := object.Apply(t, c.Config)
+			for _, change := range append(c.changes, nil) {
+				if object.State == nil {
+					break
+				}
+				diagnostics = append(diagnostics, object.Refresh(t)...)
+				if change != nil {
+					change = With(c.Config, change)
+				}
+				diagnostics = append(diagnostics, object.Apply(t, change)...)
+			}
+			lab.NextRun(t)
+			switch {
+			case without < 0 && len(diagnostics) != 0:
+				t.Errorf("with exactly its privileges: %s", diagnostics)
+			case without >= 0 && !strings.Contains(diagnostics.String(), capability.Needs[without].In(c.version)):
+				t.Errorf("without %s: %s", capability.Needs[without].Privilege, diagnostics)
+			}
+			if object.State != nil {
+				Settle(t, lab, object, nil)
+			}
+		}
+	})
+}
+
+// checkRefreshTogether reads a hundred of a kind with a few calls, where PVE has a list that
+// tells all.
+func checkRefreshTogether(t *testing.T, chosen []Course) {
+	each(t, chosen, func(t *testing.T, c Course, lab *protocol.Lab) {
+		object := lab.Manage(t, c.Kind)
+		Settle(t, lab, object, c.Config)
+		refresh := func(times int) int {
+			lab.NextRun(t)
+			before := lab.Counters().Snapshot()
+			for range times {
+				object.Refresh(t)
+			}
+			calls := 0
+			for _, number := range lab.Counters().Snapshot().Sub(before).Requests {
+				calls += number
+			}
+			return calls
+		}
+		one, hundred := refresh(1), refresh(100)
+		t.Logf("%s: %d calls for one, %d for a hundred", c.Kind, one, hundred)
+		i := slices.IndexFunc(provider.ObjectKinds(), func(k *objects.Kind) bool { return "proxmox_"+k.Name == c.Kind })
+		if kind := provider.ObjectKinds()[i]; kind.Lookup != objects.ItemAlways && kind.Calls == nil && hundred > one {
+			t.Errorf("one takes %d calls, and a hundred %d", one, hundred)
+		}
+		Settle(t, lab, object, nil)
+	})
+}
+
+// checkUnknown plans each object, a new one and one that is there, with one attribute after
+// the other that is known only after the apply, in its groups, too.
+func checkUnknown(t *testing.T, chosen []Course) {
+	each(t, chosen, func(t *testing.T, c Course, lab *protocol.Lab) {
+		object := lab.Manage(t, c.Kind)
+		plan := func(name string, config protocol.Object) {
+			t.Helper()
+			lab.NextRun(t)
+			if planned, diagnostics := object.Plan(t, config); planned == nil {
+				t.Errorf("%s is unknown: %s", name, diagnostics)
+			}
+		}
+		for range 2 {
+			for name, value := range c.Config {
+				plan(name, With(c.Config, protocol.Object{name: protocol.Unknown}))
+				group, _ := value.(protocol.Object)
+				for inner := range group {
+					plan(name+"."+inner, With(c.Config, protocol.Object{name: With(group, protocol.Object{inner: protocol.Unknown})}))
+				}
+			}
+			if object.State == nil {
+				lab.NextRun(t)
+				Settle(t, lab, object, c.Config)
+			}
+		}
+	})
+}

@@ -1,0 +1,134 @@
+// Package inuse finds the guests, objects and ACL entries that refer to an object, for the
+// warnings of a plan that destroys or replaces it.
+package inuse
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// GuestUse says how guests refer to an object. PVE deletes a bridge, a VNet or a mapping
+// whatever guests name it.
+type GuestUse struct {
+	// Slot is what the configuration keys of such devices begin with, property the part of their
+	// value that has one of the names.
+	Slot     string
+	Property settings.Prop
+	Names    []string
+	// OnNode selects the guests by their node; nil is all.
+	OnNode func(node string) bool
+}
+
+// AttachedTo is the use of bridges or VNets by network interfaces of guests.
+func AttachedTo(bridges ...string) GuestUse {
+	return GuestUse{Slot: "net", Property: settings.Prop{Name: "bridge"}, Names: bridges}
+}
+
+func (u GuestUse) isIn(config *proxmox.GuestConfig) bool {
+	for key, value := range config.Current {
+		if strings.TrimRight(key, "0123456789") != u.Slot {
+			continue
+		}
+		if name, _ := u.Property.Get(value); slices.Contains(u.Names, name) {
+			return true
+		}
+	}
+	return false
+}
+
+// configReads is how many configurations of guests are read at once.
+const configReads = 8
+
+// guests names those that the token sees and that have the use. It returns what it has found
+// also where a guest could not be read.
+func (u GuestUse) guests(ctx context.Context, client *proxmox.Client) ([]string, error) {
+	all, err := client.View.Guests(ctx)
+	if err != nil {
+		return nil, err
+	}
+	all = slices.SortedFunc(slices.Values(all), func(a, b proxmox.Resource) int { return a.VMID - b.VMID })
+	found := make([]string, len(all))
+	var reads errgroup.Group
+	reads.SetLimit(configReads)
+	for i, guest := range all {
+		if u.OnNode != nil && !u.OnNode(guest.Node) {
+			continue
+		}
+		reads.Go(func() error {
+			config, err := client.View.GuestConfig(ctx, proxmox.Kind(guest.Type), guest.Node, guest.VMID)
+			if err == nil && u.isIn(config) {
+				found[i] = strings.TrimSuffix(fmt.Sprintf("%d (%s)", guest.VMID, cmp.Or(config.Current["name"], config.Current["hostname"])), " ()")
+			}
+			if apierrors.IsNotFound(err) {
+				return nil
+			}
+			return err
+		})
+	}
+	err = reads.Wait()
+	return slices.DeleteFunc(found, func(name string) bool { return name == "" }), err
+}
+
+// Warn adds a warning that names the guests with the use, and says what happens to them.
+func (u GuestUse) Warn(ctx context.Context, c *objects.Change, summary, object, outcome string) {
+	guests, err := u.guests(ctx, c.Client)
+	explain.AddWarning(c.Diags, "check which guests use "+object, err)
+	if len(guests) > 0 {
+		c.Diags.AddWarning(summary, fmt.Sprintf("These guests use %s: %s. %s", object, objects.Listed(guests), outcome))
+	}
+}
+
+// MoveGuestsFirst is the way out for the guests of an object that is destroyed or replaced.
+func MoveGuestsFirst(c *objects.Change) string {
+	if !c.Plan.Exists() {
+		return "\n\nUnless this run destroys or changes them too, change them first."
+	}
+	return "\n\nTo rename it, refer to it by its resource in the guests and set `lifecycle { create_before_destroy = true }`, so that they move to the new one first. " +
+		"That does not work where the new one has the same name."
+}
+
+// LeftOut selects the nodes that a change of the attribute "nodes" takes an object from; nil
+// where there are none. An empty set stands for all nodes.
+func LeftOut(c *objects.Change) func(node string) bool {
+	before, after := c.State.List("nodes"), c.Plan.List("nodes")
+	if !c.State.Exists() || c.Deletes || len(after) == 0 || slices.Contains(after, "") || slices.Equal(before, after) {
+		return nil
+	}
+	return func(node string) bool {
+		return !slices.Contains(after, node) && (len(before) == 0 || slices.Contains(before, node))
+	}
+}
+
+// NamesWhere names the entries of a list for which a condition holds: a noun and the value of a key.
+func NamesWhere(ctx context.Context, client *proxmox.Client, list proxmox.ObjectPath, noun, key string, holds func(proxmox.Object) bool) ([]string, error) {
+	all, err := client.View.List(ctx, list, nil, nil)
+	if apierrors.IsPermission(err) {
+		return nil, nil // What the token may not see is left out, as PVE does in most lists.
+	}
+	var names []string
+	for _, each := range all {
+		if holds(each) {
+			names = append(names, strings.TrimSpace(noun+" "+each[key]))
+		}
+	}
+	slices.Sort(names)
+	return names, err
+}
+
+// ReservationPool are the pools in which the provider keeps ids from being used again.
+var ReservationPool = regexp.MustCompile(`/id-[0-9]+$`)
+
+// ZonesPath is the API path of the SDN zones.
+const ZonesPath = "/cluster/sdn/zones"

@@ -1,0 +1,5 @@
+package objects_test
+
+import "terraform-provider-proxmox/internal/acctest/protocol"
+
+type o = protocol.Object

@@ -1,0 +1,57 @@
+package objects_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/objecttest"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/provider"
+)
+
+// TestDeletedTogether deletes a user whose group has gone in the same run: PVE has taken it
+// out of the user by itself.
+func TestDeletedTogether(t *testing.T) {
+	t.Parallel()
+	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
+	group, user := lab.Manage(t, "proxmox_group"), lab.Manage(t, "proxmox_user")
+	objecttest.Settle(t, lab, group, protocol.Object{"name": "ops"})
+	objecttest.Settle(t, lab, user, protocol.Object{"user_id": "ann@pve", "groups": []any{"ops"}})
+	objecttest.Settle(t, lab, group, nil)
+	objecttest.Settle(t, lab, user, nil)
+}
+
+// TestUnseenIsNotGone keeps a line of the access control that the token may not see any more.
+func TestUnseenIsNotGone(t *testing.T) {
+	t.Parallel()
+	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
+	objecttest.Settle(t, lab, lab.Manage(t, "proxmox_user"), protocol.Object{"user_id": "ann@pve"})
+	line := lab.Manage(t, "proxmox_acl")
+	objecttest.Settle(t, lab, line, protocol.Object{"path": "/vms/101", "role": "PVEAuditor", "principal": "ann@pve"})
+	lab.Restrict(t, map[string]string{"/storage": "Datastore.Audit"})
+	line.Refresh(t).Warnings().Single(t, "Cannot tell whether")
+	if line.State == nil {
+		t.Error("it is taken for gone")
+	}
+	lab.NextRun(t)
+	objecttest.Settle(t, lab, line, nil)
+}
+
+// TestSecretFile writes over no file that holds something else.
+func TestSecretFile(t *testing.T) {
+	t.Parallel()
+	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
+	file := filepath.Join(t.TempDir(), "notes")
+	protocol.Must(t, os.WriteFile(file, []byte("mine"), 0o600))
+	config := protocol.Object{"user_id": "root@pam", "name": "ci", "secret_file": file}
+	_, diagnostics := lab.Manage(t, "proxmox_user_token").Plan(t, config)
+	diagnostics.Single(t, "secret_file is an unrelated file")
+	protocol.Must(t, os.Remove(file))
+	for _, when := range []string{"2026", "2027"} {
+		config["rotate_when"] = when
+		token := lab.Manage(t, "proxmox_user_token")
+		objecttest.Settle(t, lab, token, config)
+		objecttest.Settle(t, lab, token, nil)
+	}
+}

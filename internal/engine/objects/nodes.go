@@ -1,0 +1,37 @@
+package objects
+
+import (
+	"context"
+
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+// OfNodes lists what the node of the names has, or without names what all have that are
+// online.
+func OfNodes(ctx context.Context, client *proxmox.Client, names map[string]string, read func(node string) ([]proxmox.Object, error)) ([]proxmox.Object, error) {
+	nodes := []string{names["node"]}
+	if names == nil {
+		all, err := client.View.Nodes(ctx)
+		if err != nil {
+			return nil, err
+		}
+		nodes = nil
+		for _, node := range all {
+			if node.Online() {
+				nodes = append(nodes, node.Node)
+			}
+		}
+	}
+	var found []proxmox.Object
+	for _, node := range nodes {
+		all, err := read(node)
+		if err != nil {
+			return nil, err
+		}
+		for _, each := range all {
+			each["node"] = node
+			found = append(found, each)
+		}
+	}
+	return found, nil
+}

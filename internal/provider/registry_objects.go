@@ -1,0 +1,65 @@
+package provider
+
+import (
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/datasource"
+	"github.com/hashicorp/terraform-plugin-framework/list"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/resources/access"
+	"terraform-provider-proxmox/internal/resources/datacenter"
+	"terraform-provider-proxmox/internal/resources/ha"
+	"terraform-provider-proxmox/internal/resources/mapping"
+	"terraform-provider-proxmox/internal/resources/network"
+	"terraform-provider-proxmox/internal/resources/node"
+	"terraform-provider-proxmox/internal/resources/sdn"
+	"terraform-provider-proxmox/internal/resources/storage"
+)
+
+// ObjectKinds lists the kinds of cluster and node objects, which [objects] turns into resources.
+func ObjectKinds() []*objects.Kind {
+	return slices.Concat(
+		access.Kinds(),
+		datacenter.Kinds(),
+		ha.Kinds(),
+		mapping.Kinds(),
+		network.Kinds(),
+		node.Kinds(),
+		sdn.Kinds(),
+		storage.Kinds(),
+	)
+}
+
+// objectResources lists the constructors of the resources.
+func objectResources() []func() resource.Resource {
+	var all []func() resource.Resource
+	for _, kind := range ObjectKinds() {
+		all = append(all, func() resource.Resource { return objects.NewResource(kind) })
+	}
+	return all
+}
+
+// objectDataSources lists the constructors of the data sources.
+func objectDataSources() []func() datasource.DataSource {
+	var all []func() datasource.DataSource
+	for _, kind := range ObjectKinds() {
+		if kind.Plural != "" {
+			all = append(all, func() datasource.DataSource { return objects.NewDataSource(kind) })
+		}
+	}
+	return all
+}
+
+// objectListResources lists the constructors of the list resources.
+func objectListResources() []func() list.ListResource {
+	var all []func() list.ListResource
+	for _, kind := range ObjectKinds() {
+		if kind.IsAlways() {
+			continue // There is one, or one on each node.
+		}
+		all = append(all, func() list.ListResource { return &objects.List{Resource: *objects.NewResource(kind)} })
+	}
+	return all
+}

@@ -1,0 +1,141 @@
+package access_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/cli"
+	"terraform-provider-proxmox/internal/acctest/objecttest"
+	"terraform-provider-proxmox/internal/acctest/proxy"
+)
+
+func TestMain(m *testing.M) { acctest.Main(m) }
+
+// together are the kinds whose examples are applied at once: they need nothing that is not
+// in them.
+var together = []string{"acl", "group", "pool", "role", "user", "user_token", "realm"}
+
+// TestAccObjects makes, makes anew, changes and destroys what the examples show.
+func TestAccObjects(t *testing.T) {
+	t.Parallel()
+	acctest.EachVersion(t, func(t *testing.T, target *acctest.Target) {
+		workspace := target.Workspace(t)
+		configuration := target.Provider() + objecttest.Examples(t, "acc-", together)
+		acctest.Must(t, workspace.Write(configuration))
+		acctest.MustRun(t, workspace, "apply", "-auto-approve")
+		acctest.EmptyPlan(t, workspace)
+		acctest.MustRun(t, workspace, "taint", "proxmox_pool.web")
+		acctest.MustRun(t, workspace, "apply", "-auto-approve")
+		acctest.EmptyPlan(t, workspace)
+
+		changed := strings.NewReplacer(
+			`"What customers see"`, `"Others"`, `, "VM.PowerMgmt"`, "", `"Who is called at night"`, `"Others"`, `= "Ann"`, `= "Anna"`, `"Single sign-on"`, `"Others"`,
+			`"Builds and deploys"`, `"Deploys"`, `"2027"`, `"2028"`, `"PVEVMUser"`, `"PVEVMAdmin"`,
+		).Replace(configuration)
+		acctest.Must(t, workspace.Write(changed))
+		output := acctest.MustRun(t, workspace, "apply", "-auto-approve")
+		if !strings.Contains(output, "3 added, 6 changed, 3 destroyed") {
+			t.Errorf("a role, a pool, a group, two users and a realm are changed, a token and two lines made anew:\n%s", output)
+		}
+		acctest.EmptyPlan(t, workspace)
+		acctest.MustRun(t, workspace, "destroy", "-auto-approve")
+	})
+}
+
+var (
+	refused = regexp.MustCompile(`exists already with (\S+), `)
+	command = regexp.MustCompile(`terraform import <address> '([^']+)'`)
+)
+
+// TestAccObjects_killed kills the provider at each call by which it makes or deletes
+// something. The next apply goes on, once what was made is imported as it says.
+func TestAccObjects_killed(t *testing.T) {
+	t.Parallel()
+	target := acctest.New(t)
+	workspace := target.Workspace(t)
+	// After its import a token is made anew for rotate_when, and a realm gets its secret again,
+	// only for that to be killed as well.
+	acctest.Must(t, workspace.Write(target.Provider()+strings.Replace(objecttest.Examples(t, "acc-killed-", together[:6]), "rotate_when", "comment", 1)))
+
+	killed := 0
+	for _, does := range []string{"apply", "destroy"} {
+		for {
+			output, stopped := target.StopAt(t, workspace, proxy.Fault{Changes: true}, (*cli.Process).KillProvider, does, "-auto-approve", "-parallelism=1", "-lock=false")
+			if !stopped {
+				break
+			}
+			killed++
+			if does == "apply" {
+				takeOver(t, workspace)
+			}
+			if killed > 50 {
+				t.Fatalf("it does not come to an end:\n%s", output)
+			}
+		}
+		if does == "apply" {
+			acctest.EmptyPlan(t, workspace)
+		}
+	}
+	t.Logf("killed %d times", killed)
+	if killed < 20 {
+		t.Errorf("the provider was killed %d times only", killed)
+	}
+}
+
+// takeOver imports what a killed run has made, as the refusal says.
+func takeOver(t *testing.T, workspace *cli.Workspace) {
+	t.Helper()
+	_, output, err := workspace.Plan(t.Context(), "-lock=false")
+	if err == nil {
+		return
+	}
+	output = acctest.Unwrap(output)
+	address, id := refused.FindStringSubmatch(output), command.FindStringSubmatch(output)
+	if address == nil || id == nil {
+		t.Fatalf("it does not say how to have what was made:\n%s", output)
+	}
+	acctest.MustRun(t, workspace, "import", "-lock=false", address[1], id[1])
+}
+
+// TestAccTicket signs in a user who was made with a password, and calls with the ticket,
+// which is in no state.
+func TestAccTicket(t *testing.T) {
+	t.Parallel()
+	target := acctest.New(t)
+	workspace := target.Workspace(t)
+	user := target.Provider() + `
+resource "proxmox_user" "ann" {
+  user_id             = "acc-ticket@pve"
+  password_wo         = "Test12345!"
+  password_wo_version = 1
+}
+`
+	acctest.Must(t, workspace.Write(user))
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	acctest.Must(t, workspace.Write(user+fmt.Sprintf(`
+ephemeral "proxmox_ticket" "ann" {
+  username = "acc-ticket@pve"
+  password = "Test12345!"
+}
+
+resource "terraform_data" "call" {
+  provisioner "local-exec" {
+    command     = "curl --fail --silent --cacert \"$CA\" --cookie \"PVEAuthCookie=$TICKET\" \"$ENDPOINT/api2/json/access/permissions\""
+    environment = { CA = %q, ENDPOINT = %q, TICKET = urlencode(ephemeral.proxmox_ticket.ann.ticket) }
+  }
+}
+`, target.CAFile, target.Endpoint)))
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	state, err := os.ReadFile(filepath.Join(workspace.Dir(), "terraform.tfstate"))
+	acctest.Must(t, err)
+	if strings.Contains(string(state), "PVE:acc-ticket") || strings.Contains(string(state), "Test12345!") {
+		t.Error("the state has the ticket or the password")
+	}
+	acctest.Must(t, workspace.Write(user))
+	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
+}

@@ -1,0 +1,98 @@
+package access
+
+import (
+	"context"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/inuse"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/rows"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/validators"
+)
+
+var acl = objects.Kind{
+	Name: "acl", Noun: "ACL entry", ID: "{principal}:{role}:{path}",
+	Doc: "Manages an ACL entry, which grants a role on a path to a user, an API token or a group.\n\nEntries that other resources or people have created are left alone. " +
+		"A token with privilege separation needs its own entries, and never has more privileges than its user.",
+	List: inuse.ACLPath, Item: inuse.ACLPath, PutOnly: true, UnsetByEmpty: true, Always: []string{"path", "role", "principal"},
+	Decode: inuse.SeenLine, Encode: sendLine, Check: checkACL, Guests: guestOfACL,
+	Settings: settings.Group{Settings: []settings.Setting{
+		{
+			Name: "path", Key: "path", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
+			Form: settings.Text{
+				Validators: []validator.String{validators.AccessPath()},
+				Formats:    []settings.Format{settings.Matching(`[\w./-]+`, "a path of ASCII letters, digits, dots, hyphens, underscores and slashes")},
+			},
+			Doc: "The path on which the role is granted, such as `/`, `/vms/100`, `/pool/web`, `/storage/local` or `/nodes/pve1`.",
+		},
+		{
+			Name: "role", Key: "role", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
+			Form: rows.Formatted(settings.OneLine, settings.Matching(`[\w.-]+`, "the name of a role")), Doc: "The role's name.",
+		},
+		{
+			Name: "principal", Key: "principal", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
+			Form: settings.Text{Stored: inuse.UserIDs, Formats: []settings.Format{inuse.UserIDBytes}, Validators: []validator.String{validators.Principal()}},
+			Doc:  "Who is granted the role: a user such as `ann@pve`, a token such as `ann@pve!ci`, or a group such as `@ops`.",
+		},
+		{
+			Name: "propagate", Key: "propagate", Place: settings.Whole{}, Absent: types.BoolValue(true),
+			Form: settings.Boolean{}, Doc: "Whether the role also applies to all paths below this one.",
+		},
+	}},
+}
+
+// sendLine names it as PVE wants it.
+func sendLine(_ context.Context, _ *proxmox.Client, params url.Values) error {
+	principal := params.Get("principal")
+	switch {
+	case strings.HasPrefix(principal, "@"):
+		params.Set("groups", principal[1:])
+	case strings.LastIndex(principal, "!") > strings.LastIndex(principal, "@"):
+		params.Set("tokens", principal)
+	default:
+		params.Set("users", principal)
+	}
+	params.Set("roles", params.Get("role"))
+	params.Del("principal")
+	params.Del("role")
+	return nil
+}
+
+// checkACL keeps the provider from taking its own rights away: a new line does, too, where it
+// says less than one above it.
+func checkACL(ctx context.Context, c *objects.Change) {
+	if !isCaller(ctx, c.Client, c.State.Text("principal")) && !isCaller(ctx, c.Client, c.Plan.Text("principal")) {
+		return
+	}
+	was, is := lineOf(c.State), lineOf(c.Plan)
+	at := is["path"]
+	if c.State.Exists() {
+		at = was["path"]
+	}
+	keepWay(ctx, c, at, "Permissions.Modify", func(me *caller) {
+		me.lines = slices.DeleteFunc(slices.Clone(me.lines), func(each proxmox.Object) bool { return maps.Equal(each, was) })
+		me.lines = append(me.lines, is)
+	})
+}
+
+// lineOf is the line of a resource, in the form that [lines] has.
+func lineOf(d settings.Document) proxmox.Object {
+	propagate := "1"
+	if settings.IsFalse(d.Values["propagate"]) {
+		propagate = "0"
+	}
+	return proxmox.Object{"path": d.Text("path"), "role": d.Text("role"), "principal": inuse.UserIDs.Encode(d.Text("principal")), "propagate": propagate}
+}
+
+// guestOfACL finds the guest that an ACL line is on.
+func guestOfACL(d settings.Document) []int {
+	return objects.GuestID(strings.TrimPrefix(d.Text("path"), "/vms/"))
+}

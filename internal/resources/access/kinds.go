@@ -1,0 +1,18 @@
+// Package access has the resources for users, API tokens, groups, roles, ACL entries, realms
+// and pools. Each is a table that [objects] runs.
+package access
+
+import "terraform-provider-proxmox/internal/engine/objects"
+
+// Kinds lists the kinds of this package.
+func Kinds() []*objects.Kind {
+	return []*objects.Kind{
+		&acl,
+		&group,
+		&pool,
+		&realm,
+		&role,
+		&user,
+		&userToken,
+	}
+}

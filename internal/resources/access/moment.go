@@ -1,0 +1,42 @@
+package access
+
+import (
+	"strconv"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/tfbase/validators"
+)
+
+// moment is a time, of which PVE has the seconds since 1970, and 0 for never.
+var moment = momentForm{settings.Text{Validators: []validator.String{validators.Time()}}}
+
+// never is what holds where no time is set.
+var never = types.StringValue("")
+
+type momentForm struct{ settings.Text }
+
+// Parse reads PVE's number.
+func (momentForm) Parse(text string) (attr.Value, error) {
+	seconds, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || seconds == 0 {
+		return never, err
+	}
+	return types.StringValue(time.Unix(seconds, 0).UTC().Format(time.RFC3339)), nil
+}
+
+// Print writes PVE's number.
+func (momentForm) Print(value attr.Value) string {
+	at, err := time.Parse(time.RFC3339, settings.TextOf(value))
+	if err != nil {
+		return "0"
+	}
+	return strconv.FormatInt(at.Unix(), 10)
+}
+
+// Same reports whether two values mean one time.
+func (f momentForm) Same(a, b attr.Value) bool { return f.Print(a) == f.Print(b) }

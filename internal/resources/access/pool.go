@@ -1,0 +1,73 @@
+package access
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+
+	"terraform-provider-proxmox/internal/engine/inuse"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/validators"
+)
+
+var pool = objects.Kind{
+	Name: "pool", Noun: "pool", Plural: "pools", ID: "{name}",
+	Doc: "Manages a resource pool, which groups guests and storages.\n\nPermissions on a pool apply to all its members. " +
+		"A guest joins with its `pool` attribute. Only an empty pool can be destroyed.",
+	List: "/pools", Item: "/pools?{poolid}", Lookup: objects.ItemOnChange, UnsetByEmpty: true,
+	Scopes:      map[string]string{"pool": "name"},
+	HideInQuery: func(pool proxmox.Object) bool { return inuse.ReservationPool.MatchString(pool["poolid"]) },
+	Settings: settings.Group{Settings: []settings.Setting{
+		{
+			Name: "name", Key: "poolid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
+			Form: settings.Text{Validators: []validator.String{validators.PoolName()}},
+			Doc:  "The pool's name. A nested pool is named with its parents, such as `prod/web`, up to three levels deep.",
+		},
+		{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: userText, Doc: "What the pool is for."},
+	}},
+	Check: checkPool, Deletion: objects.Deletion{UsedBy: membersOfPool},
+}
+
+// checkPool refuses a new name that PVE 9 does not take.
+func checkPool(ctx context.Context, c *objects.Change) {
+	name := c.Plan.Text("name")
+	c.Client.View.Expect("pool", name)
+	leaf := name[strings.LastIndex(name, "/")+1:]
+	if leaf == "" || name == c.State.Text("name") || unicode.IsLetter(rune(leaf[0])) {
+		return
+	}
+	if version, err := c.Client.Cluster.Version(ctx); err == nil && version.AtLeast(9, 0) {
+		c.Diags.AddAttributeError(path.Root("name"), "Invalid name of a pool", "From Proxmox VE 9 on the name of a new pool has to begin with a letter.")
+	}
+}
+
+// membersOfPool are the guests, storages and pools in a pool, as far as the token sees them.
+func membersOfPool(ctx context.Context, c *objects.Change) ([]string, error) {
+	name := c.State.Text("name")
+	found, err := c.Client.Objects.Read(ctx, "/pools?{poolid}", map[string]string{"poolid": name}, nil)
+	if err != nil || len(found) != 1 {
+		return nil, err
+	}
+	var members []string
+	for _, member := range proxmox.Inner(found[0]["members"]) {
+		if member["type"] == "storage" {
+			members = append(members, "storage "+member["storage"])
+		} else {
+			members = append(members, "guest "+member["vmid"])
+		}
+	}
+	all, err := c.Client.View.List(ctx, "/pools", nil, nil)
+	for _, each := range all {
+		if strings.HasPrefix(each["poolid"], name+"/") {
+			members = append(members, "pool "+each["poolid"])
+		}
+	}
+	slices.Sort(members)
+	return slices.Compact(members), err
+}

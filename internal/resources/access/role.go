@@ -1,0 +1,86 @@
+package access
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+
+	"terraform-provider-proxmox/internal/engine/inuse"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/validators"
+)
+
+var role = objects.Kind{
+	Name: "role", Noun: "role", Plural: "roles", ID: "{name}",
+	Doc: "Manages a role: a set of privileges that `proxmox_acl` grants on a path.\n\n" +
+		"Destroying a role deletes all ACL entries that use it.",
+	List: rolesPath, Item: "/access/roles/{roleid}", Lookup: objects.ItemOnChange, UnsetByEmpty: true,
+	Decode: seenRole, Check: checkRole, Deletion: objects.Deletion{Warn: checkRoleDeletion},
+	HideInQuery: func(role proxmox.Object) bool { return role["special"] == "1" },
+	Settings: settings.Group{Settings: []settings.Setting{
+		{
+			Name: "name", Key: "roleid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
+			Form: settings.Text{Validators: []validator.String{validators.RoleName()}}, Doc: "The role's name.",
+		},
+		{
+			Name: "privileges", Key: "privs", Place: settings.Whole{}, Source: settings.Required, Absent: settings.TextSetOf(),
+			Form: settings.TextSet{Spelling: settings.NameList}, Doc: "The role's privileges, such as `VM.Audit`.",
+		},
+	}},
+}
+
+// rolesPath is the list of all roles, which anybody may read.
+const rolesPath = "/access/roles"
+
+// seenRole brings a role that was read by itself into the form of the list: PVE tells its
+// privileges as keys then.
+func seenRole(role proxmox.Object) {
+	if _, listed := role["privs"]; listed {
+		return
+	}
+	var held []string
+	for key := range role {
+		if strings.Contains(key, ".") {
+			held = append(held, key)
+		}
+	}
+	role["privs"] = strings.Join(held, ",")
+}
+
+// checkRoleDeletion names the ACL entries that go with a role, and keeps the provider's own.
+func checkRoleDeletion(ctx context.Context, c *objects.Change) {
+	name := c.State.Text("name")
+	inuse.WarnOfACLEntries(ctx, c, "role "+name, func(line proxmox.Object) bool { return line["role"] == name })
+	keepWay(ctx, c, "/access", "Sys.Modify", func(me *caller) { me.roles[name] = nil })
+}
+
+// checkRole names privileges that this version of PVE does not know.
+func checkRole(ctx context.Context, c *objects.Change) {
+	was, is := c.State.Text("name"), c.Plan.Text("name")
+	wanted := c.Plan.List("privileges")
+	if was != "" && was == is && settings.IsKnown(c.Plan.Values["privileges"]) {
+		keepWay(ctx, c, "/access", "Sys.Modify", func(me *caller) { me.roles[was] = wanted })
+	}
+	known, err := rolesOf(ctx, c.Client)
+	unknown := slices.DeleteFunc(wanted, func(each string) bool { return each == "" || slices.Contains(known["Administrator"], each) })
+	if err == nil && len(unknown) > 0 {
+		c.Diags.AddAttributeError(path.Root("privileges"), "This version of Proxmox VE does not know all of the privileges",
+			fmt.Sprintf("It has no %s. These privileges exist: %s.", strings.Join(unknown, ", "), strings.Join(known["Administrator"], ", ")))
+	}
+}
+
+// rolesOf are the privileges of each role.
+func rolesOf(ctx context.Context, client *proxmox.Client) (map[string][]string, error) {
+	all, err := client.View.List(ctx, rolesPath, nil, nil)
+	roles := make(map[string][]string, len(all))
+	for _, each := range all {
+		roles[each["roleid"]], _ = settings.NameList.Split(each["privs"])
+	}
+	return roles, err
+}

@@ -1,0 +1,159 @@
+package access
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/inuse"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/rows"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/tfbase/validators"
+)
+
+var user = objects.Kind{
+	Name: "user", Noun: "user", ShrinkingSets: []string{"groups"}, Plural: "users", ID: "{user_id}",
+	Doc: "Manages a user.\n\nDestroying it also deletes its API tokens, its second factors and the ACL entries of the user and its tokens. " +
+		"`root@pam` can be imported and changed, and is never deleted: use a `removed` block to stop managing it.",
+	List: usersPath, Query: withTokens, Item: userPath, Lookup: objects.ItemOnChange, UnsetByEmpty: true,
+	Check: checkUser, UpdateApart: changePassword, Deletion: objects.Deletion{Refuse: keepRoot, Warn: checkUserDeletion},
+	Settings: settings.Group{Settings: []settings.Setting{
+		{
+			Name: "user_id", Key: "userid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
+			Form: userID,
+			Doc:  "The user's name with its realm, such as `ann@pve`: at most 64 characters, any but whitespace, `:` and `/`.",
+		},
+		{
+			Name: "password_wo", Key: "password", Place: settings.Whole{}, Source: settings.Secret,
+			Form: settings.Text{Validators: []validator.String{stringvalidator.UTF8LengthBetween(8, 64)}},
+			Doc: "The password, from 8 to 64 characters, for users of the realms `pve` and `pam`. Write-only: it is not stored in the state or the plan. " +
+				"It is set when the user is created. Changing it later requires the provider to log in as `root@pam` with a password; an API token cannot.",
+		},
+		{
+			Name: "password_wo_version", Source: settings.Local, Form: settings.Integer{},
+			Doc: "Change it to set `password_wo` again.",
+		},
+		{
+			Name: "groups", Key: "groups", Place: settings.Whole{}, Absent: settings.TextSetOf(),
+			Form: settings.TextSet{Spelling: settings.NameList, Validators: []validator.Set{setvalidator.ValueStringsAre(validators.GroupName())}},
+			Doc:  "All groups that the user belongs to.",
+		},
+		{
+			Name: "enabled", Key: "enable", Place: settings.Whole{}, Absent: types.BoolValue(true),
+			Form: settings.Boolean{}, Doc: "Whether the user and its API tokens can log in.",
+		},
+		{Name: "expires_at", Key: "expire", Place: settings.Whole{}, Absent: never, Form: moment, Doc: "When the account expires, such as `2027-01-31T00:00:00Z`. Defaults to never."},
+		{Name: "first_name", Key: "firstname", Place: settings.Whole{}, Form: rows.Formatted(settings.NotZero, settings.AtMost(1024)), Doc: "The first name."},
+		{Name: "last_name", Key: "lastname", Place: settings.Whole{}, Form: rows.Formatted(settings.NotZero, settings.AtMost(1024)), Doc: "The last name."},
+		{Name: "email", Key: "email", Place: settings.Whole{}, Form: rows.Formatted(settings.OneLine, rows.MailAddress, settings.AtMost(254)), Doc: "The user's email address."},
+		{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: rows.Formatted(settings.NotZero, settings.AtMost(2048)), Doc: "A comment."},
+	}},
+}
+
+const (
+	usersPath = "/access/users"
+	userPath  = usersPath + "/{userid}"
+)
+
+// withTokens has the list of users tell their groups and tokens.
+var withTokens = url.Values{"full": {"1"}}
+
+var (
+	// userText is a text in user.cfg, which PVE percent-encodes itself.
+	userText = settings.Text{Stored: settings.NotZero}
+	userID   = settings.Text{Stored: inuse.UserIDs, Formats: []settings.Format{inuse.UserIDBytes, settings.AtMost(64)}, Validators: []validator.String{validators.UserID()}}
+)
+
+// keepRoot refuses to delete root@pam. PVE makes no exception for it, and adds it again bare.
+func keepRoot(_ context.Context, c *objects.Change) {
+	if c.State.Text("user_id") == "root@pam" {
+		c.Diags.AddError("Cannot delete user root@pam: it would lose its second factors and API tokens",
+			"Proxmox VE would add root again, enabled and protected by its password alone. Nothing was deleted.\n\n"+
+				"To stop managing it, use a removed block with lifecycle { destroy = false }, or: terraform state rm <address>")
+	}
+}
+
+// checkUserDeletion keeps the provider's own user, and names the ACL entries that go with another.
+func checkUserDeletion(ctx context.Context, c *objects.Change) {
+	id := c.State.Text("user_id")
+	if me, _ := c.Client.Caller(); c.Diags.HasError() {
+		return
+	} else if id == me {
+		addLockout(c, "The provider logs in as "+id+".")
+		return
+	}
+	own := inuse.UserIDs.Encode(id)
+	ofTokens := own + "!"
+	inuse.WarnOfACLEntries(ctx, c, "user "+id, func(line proxmox.Object) bool {
+		principal := line["principal"]
+		return principal == own || strings.HasPrefix(principal, ofTokens)
+	})
+}
+
+// checkUser refuses what PVE would, and keeps the provider from shutting itself out.
+func checkUser(ctx context.Context, c *objects.Change) {
+	id := c.Plan.Text("user_id")
+	if strings.ContainsAny(id, ",;") && !rows.IsEmptySet(c.Plan.Values["groups"]) {
+		c.Diags.AddAttributeError(path.Root("groups"), "A user with a comma or a semicolon in its id cannot be in a group",
+			"Proxmox VE separates the members of a group by these characters, and would add other users. Remove groups, or choose another user_id.")
+	}
+	isLocal := id == "" || strings.HasSuffix(id, "@pve") || strings.HasSuffix(id, "@pam")
+	if !c.State.Exists() && !isLocal && !settings.IsNull(c.Config.Values["password_wo"]) {
+		c.Diags.AddAttributeError(path.Root("password_wo"), "Only users of the realms pve and pam have a password in Proxmox VE",
+			"The realm of "+id+" checks passwords itself. Remove password_wo.")
+	}
+	if !c.State.Exists() || c.Deletes {
+		return
+	}
+	if me, _ := c.Client.Caller(); id == me && cannotSignIn(c.Plan) {
+		addLockout(c, "The provider logs in as "+id+".")
+	} else if id == me {
+		keepWay(ctx, c, "/access/groups", "User.Modify", func(me *caller) { me.join(c.Plan.List("groups")) })
+	}
+	checkPassword(c)
+}
+
+// checkPassword refuses another password where PVE takes none from the provider.
+func checkPassword(c *objects.Change) {
+	was := c.State.Text("user_id")
+	before, after := c.State.Values["password_wo_version"], c.Plan.Values["password_wo_version"]
+	if c.Client.IsRoot() || !settings.IsKnown(after) || settings.IsSame(before, after) {
+		return // Who says no version any more asks for no other password.
+	}
+	const why = "Proxmox VE accepts a password change only from root@pam logged in with a password, and from no API token. "
+	if settings.IsNull(before) {
+		c.Diags.AddAttributeWarning(path.Root("password_wo"), "The password of a user stays as it is", why+"The configured one is treated as the one that "+was+" has already.")
+		return
+	}
+	c.Diags.AddAttributeError(path.Root("password_wo_version"), "The password of "+was+" cannot be changed by this provider", why+
+		fmt.Sprintf("Set it on a node (pveum passwd %s) and leave password_wo_version as it was, or have the provider log in as root@pam with a password.", was))
+}
+
+// changePassword sets the password of a user who is there.
+func changePassword(ctx context.Context, client *proxmox.Client, names map[string]string, params url.Values) error {
+	password := url.Values{"password": params["password"]}
+	params.Del("password")
+	if password["password"] == nil || !client.IsRoot() {
+		return nil // The plan has warned.
+	}
+	set := func() error {
+		_, err := client.Objects.Change(ctx, http.MethodPut, "/access/password?{userid}", names, password)
+		return err
+	}
+	err := set()
+	if apierrors.IsLostAnswer(err) {
+		return set() // The same again does no harm, and nobody can look.
+	}
+	return err
+}

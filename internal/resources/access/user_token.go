@@ -1,0 +1,143 @@
+package access
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/inuse"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/validators"
+)
+
+var userToken = objects.Kind{
+	Name: "user_token", Noun: "token", ID: "{user_id}!{name}",
+	Doc: "Manages an API token of a user.\n\nProxmox VE returns the secret only once, at creation. It is stored in the state, or in `secret_file` instead. " +
+		"An imported token has no secret here until a change of `rotate_when` recreates it.",
+	List: usersPath, Query: withTokens, Parts: tokensOf,
+	Item: tokenPath, CreatePath: tokenPath, In: userPath, Lookup: objects.ItemOnChange, UnsetByEmpty: true,
+	Check: checkToken, KeepResponse: keepSecret, Deletion: objects.Deletion{Warn: checkTokenDeletion},
+	Settings: settings.Group{Arrange: arrangeSecret, Settings: []settings.Setting{
+		{
+			Name: "user_id", Key: "userid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
+			Form: userID, Doc: "The user that the token belongs to, such as `ann@pve`.",
+		},
+		{
+			Name: "name", Key: "tokenid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
+			Form: settings.Text{Validators: []validator.String{validators.TokenName()}}, Doc: "The token's name.",
+		},
+		{
+			Name: "privilege_separation", Key: "privsep", Place: settings.Whole{}, Absent: types.BoolValue(true), Form: settings.Boolean{},
+			Doc: "Whether the token has only the permissions that `proxmox_acl` grants to it and that its user has too. If `false`, it has all of its user's.",
+		},
+		{Name: "expires_at", Key: "expire", Place: settings.Whole{}, Absent: never, Form: moment, Doc: "When the token expires, such as `2027-01-31T00:00:00Z`. Defaults to never."},
+		{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: userText, Doc: "What the token is for."},
+		{
+			Name: "rotate_when", Source: settings.Local, Fixed: true, Form: settings.Text{},
+			Doc: "Any text; change it to rotate the secret. The old token's ACL entries are deleted with it, and each `proxmox_acl` whose `principal` refers to `token_id` is recreated.",
+		},
+		{
+			Name: "secret_file", Source: settings.Local, Fixed: true, Form: settings.Text{},
+			Doc: "A file on the machine that runs Terraform, to which the secret is written (mode 0600) instead of the state.",
+		},
+		{Name: "token_id", Key: "full-tokenid", Place: settings.Whole{}, Source: settings.Reported, Kept: true, Form: settings.Text{Stored: inuse.UserIDs}, Doc: "The token's full id, such as `ann@pve!ci`."},
+		{Name: "secret", Key: "value", Place: settings.Whole{}, Source: settings.Reported, Kept: true, Form: settings.Text{Sensitive: true}, Doc: "The secret; null where it is in `secret_file`, or after an import."},
+	}},
+}
+
+const tokenPath = userPath + "/token/{tokenid}"
+
+// tokensOf are the tokens of a user in the list, or the one that was read by itself.
+func tokensOf(user proxmox.Object) []proxmox.Object {
+	tokens := []proxmox.Object{user}
+	if user["tokenid"] == "" {
+		tokens = proxmox.Inner(user["tokens"])
+	}
+	for _, token := range tokens {
+		token["userid"] = user["userid"]
+		token["full-tokenid"] = user["userid"] + "!" + token["tokenid"]
+	}
+	return tokens
+}
+
+// arrangeSecret expects a secret only where a token is made, and none where it goes to a file.
+func arrangeSecret(config, planned, held map[string]attr.Value) {
+	switch {
+	case held != nil:
+		planned["secret"] = held["secret"]
+	case !settings.IsNull(config["secret_file"]):
+		planned["secret"] = types.StringNull()
+	}
+}
+
+// checkToken refuses what would fail in the apply, and keeps the provider from ending its own token.
+func checkToken(ctx context.Context, c *objects.Change) {
+	file := c.Plan.Text("secret_file")
+	if _, err := os.Stat(filepath.Dir(file)); file != "" && err != nil {
+		c.Diags.AddAttributeError(path.Root("secret_file"), "The directory of secret_file does not exist", err.Error()+". Create it first.")
+	} else if file != "" && file != c.State.Text("secret_file") && !holdsSecret(file) {
+		c.Diags.AddAttributeError(path.Root("secret_file"), "Cannot write the token's secret: secret_file is an unrelated file", file+" does not contain a token secret, and is not overwritten. Choose another name, or remove it.")
+	}
+	if !c.State.Exists() || c.Deletes {
+		return
+	}
+	if comment := c.Plan.Values["comment"]; userText.Print(c.State.Values["comment"]) != "" && !comment.IsUnknown() && userText.Print(comment) == "" {
+		if version, err := c.Client.Cluster.Version(ctx); err == nil && !version.AtLeast(9, 1) {
+			c.Diags.AddAttributeError(path.Root("comment"), "The comment of a token cannot be emptied", fmt.Sprintf("Proxmox VE supports that from 9.1 on, and this is %s. Set another comment instead.", version))
+		}
+	}
+	_, me := c.Client.Caller()
+	switch token := tokenID(c.State); {
+	case token == me && cannotSignIn(c.Plan):
+		addLockout(c, "The provider authenticates with this token.")
+	case token == me && !settings.IsFalse(c.Plan.Values["privilege_separation"]):
+		keepWay(ctx, c, "/access/groups", "User.Modify", func(me *caller) { me.separated = true })
+	}
+}
+
+func tokenID(token settings.Document) string { return token.Text("user_id") + "!" + token.Text("name") }
+
+// checkTokenDeletion keeps the provider's own token, and names the ACL entries that go with another.
+func checkTokenDeletion(ctx context.Context, c *objects.Change) {
+	token := tokenID(c.State)
+	if _, me := c.Client.Caller(); token == me {
+		addLockout(c, "The provider authenticates with this token.")
+		return
+	}
+	own := inuse.UserIDs.Encode(token)
+	inuse.WarnOfACLEntries(ctx, c, "token "+token, func(line proxmox.Object) bool { return line["principal"] == own })
+}
+
+// tokenSecret is what a file holds that a secret was written to.
+var tokenSecret = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\n$`)
+
+// holdsSecret reports whether a file is one that keepSecret has written, or none: a token that
+// is made anew writes over its own.
+func holdsSecret(file string) bool {
+	content, err := os.ReadFile(file) //nolint:gosec // The user names it.
+	return os.IsNotExist(err) || err == nil && tokenSecret.Match(content)
+}
+
+// keepSecret writes the secret of a new token to its file.
+func keepSecret(token settings.Document, told proxmox.Object) error {
+	file := token.Text("secret_file")
+	if file == "" {
+		return nil
+	}
+	if !holdsSecret(file) {
+		return fmt.Errorf("%s does not contain a token secret, and is not overwritten: recreate the token with another secret_file", file)
+	}
+	if err := os.Remove(file); err != nil && !os.IsNotExist(err) {
+		return fmt.Errorf("write the secret: %w", err) // One that is there keeps its mode.
+	}
+	return os.WriteFile(file, []byte(told["value"]+"\n"), 0o600)
+}

@@ -1,0 +1,131 @@
+package datacenter
+
+import (
+	"net/netip"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/rows"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/validators"
+)
+
+// theCluster identifies what there is once.
+var theCluster = types.StringValue("cluster")
+
+var clusterOptions = objects.Kind{
+	Name: "cluster_options", Noun: "options of the", ID: "{id}",
+	Doc: "Manages options of the cluster (Datacenter > Options).\n\nOnly the configured options are read and changed. " +
+		"Removing an option, or destroying the resource, resets it to the default of Proxmox VE. Several resources can manage different options.",
+	Sections: []objects.Section{{Path: "/cluster/options"}},
+	Decode: func(options proxmox.Object) {
+		options.Properties()
+		options["registered-tags"] = strings.ReplaceAll(options["registered-tags"], "\n", ";")
+	},
+	Settings: settings.Group{
+		Arrange: func(_, planned, _ map[string]attr.Value) { planned["id"] = theCluster },
+		Settings: []settings.Setting{
+			{Name: "id", Key: "id", Place: settings.Whole{}, Source: settings.Reported, Absent: theCluster, Form: settings.Text{}, Doc: "Always `cluster`."},
+			option("console", settings.Choice("vv", "html5", "xtermjs"), "The console that opens by default."),
+			option("description", rows.Formatted(settings.NotZero, settings.AtMost(64<<10)), "The notes of the cluster."),
+			option("email_from", rows.Formatted(settings.OneLine|settings.ASCII, rows.MailAddress), "The sender address of emails from Proxmox VE."),
+			option("http_proxy", rows.Formatted(settings.OneLine|settings.Bytes, settings.Matching(`http://.*`, "a URL that begins with http://")), "The HTTP proxy for downloads of updates and images, such as `http://proxy.example.com:3128`."),
+			option("keyboard", rows.Formatted(settings.OneLine, settings.Matching(`[a-z]{2}(-[a-z]{2})?`, `a layout such as "de" or "en-us"`)), "The keyboard layout of VM consoles, such as `de` or `en-us`."),
+			option("language", rows.Formatted(settings.OneLine, settings.Matching(`[a-z]{2,3}(_[A-Z]{2})?`, `a language such as "de" or "pt_BR"`)), "The language of the web interface."),
+			option("mac_prefix", settings.Text{Stored: settings.NotEmpty, Fold: strings.ToUpper, Formats: []settings.Format{macPrefix}}, "The prefix of generated MAC addresses. Defaults to `BC:24:11`."),
+			option("max_workers", settings.Integer{Least: 1}, "How many guests a bulk action on a node, such as migrating or stopping all, handles at once."),
+			{
+				Name: "registered_tags", Key: "registered-tags", Place: settings.Whole{}, Form: settings.TextSet{Spelling: settings.TagList, Validators: []validator.Set{setvalidator.ValueStringsAre(validators.Tag())}},
+				Doc: "Tags that only users with `Sys.Modify` on `/` can set on guests.",
+			},
+		},
+		Groups: []*settings.Group{
+			{Name: "migration", Doc: "How guests are migrated.", Settings: transport("migration", "")},
+			{Name: "replication", Doc: "How volumes are replicated, from PVE 9 on.", Settings: transport("replication", "9.0")},
+			{Name: "next_id", Doc: "The range from which Proxmox VE suggests VMIDs. The provider uses its own `vmid_range` instead.", Settings: []settings.Setting{
+				property("next-id", "lower", settings.Integer{Least: validators.MinVMID}, "The lowest VMID, inclusive. Defaults to `100`."),
+				property("next-id", "upper", settings.Integer{Least: validators.MinVMID}, "The upper limit, exclusive. Defaults to `1000000`."),
+			}},
+			{Name: "ha", Doc: "Settings of the HA manager.", Settings: []settings.Setting{
+				property("ha", "shutdown_policy", settings.Choice("freeze", "failover", "conditional", "migrate"), "What happens to HA-managed guests when their node shuts down. Defaults to `conditional`."),
+			}},
+			{Name: "crs", Doc: "How the HA manager chooses nodes.", Settings: []settings.Setting{
+				property("crs", "ha", settings.Choice("basic", "static", "dynamic"), "The scheduler: `basic` balances the number of guests, `static` their configured CPU and memory, and `dynamic` (Proxmox VE 9 or later) their actual usage. Defaults to `basic`."),
+				property("crs", "ha-rebalance-on-start", settings.Boolean{}, "Whether to choose the best node again whenever a guest starts."),
+			}},
+			{Name: "bandwidth_kib", Doc: "Bandwidth limits in KiB/s.", Settings: []settings.Setting{
+				property("bwlimit", "default", settings.Number{}, "The limit for operations without one of their own."), property("bwlimit", "clone", settings.Number{}, "The limit for cloning disks."),
+				property("bwlimit", "migration", settings.Number{}, "The limit for migrations."), property("bwlimit", "move", settings.Number{}, "The limit for moving disks to another storage."),
+				property("bwlimit", "restore", settings.Number{}, "The limit for restoring backups."),
+			}},
+			{Name: "tag_style", Doc: "How tags are shown.", Settings: []settings.Setting{
+				property("tag-style", "shape", settings.Choice("full", "circle", "dense", "none"), "The shape of tags in the resource tree."),
+				property("tag-style", "ordering", settings.Choice("config", "alphabetical"), "The order of tags: as in the guest's `config`, or `alphabetical`."),
+				property("tag-style", "case-sensitive", settings.Boolean{}, "Whether tags are case-sensitive."),
+				property("tag-style", "color-map", settings.TextSet{Spelling: settings.SemicolonList.As(settings.OneLine, tagColors)}, "Tag colours, each as tag, background colour and optional text colour: `prod:ff0000:ffffff`."),
+			}},
+			{Name: "user_tag_access", Doc: "Which tags users without `Sys.Modify` on `/` can set.", Settings: []settings.Setting{
+				property("user-tag-access", "user-allow", settings.Choice("none", "list", "existing", "free"), "`free` allows any tag, `existing` those in use or in `user_allow_list`, `list` only those in `user_allow_list`, and `none` no tag. Defaults to `free`."),
+				property("user-tag-access", "user-allow-list", settings.TextSet{Spelling: settings.SemicolonList.As(settings.OneLine, plainTag)}, "The tags that users can set in the modes `list` and `existing`."),
+			}},
+			{Name: "webauthn", Doc: "Settings of WebAuthn two-factor authentication.", Settings: []settings.Setting{
+				property("webauthn", "rp", rows.Formatted(settings.OneLine|settings.Latin1), "The display name of the relying party."),
+				property("webauthn", "origin", rows.Formatted(settings.OneLine|settings.Latin1), "The origin: the URL of the web interface that users open."),
+				property("webauthn", "id", rows.Formatted(settings.OneLine|settings.Latin1), "The relying party id: the domain of that URL. Changing it invalidates all registered keys."),
+				property("webauthn", "allow-subdomains", settings.Boolean{}, "Whether the origin can be a subdomain. Defaults to `true`."),
+			}},
+		},
+	},
+}
+
+var (
+	macPrefix   = settings.Matching(`(?i)[a-f0-9][02468ace](:[a-f0-9]{2}){0,5}:?`, `the beginning of a unicast MAC address, such as "BC:24:11"`)
+	plainTag    = settings.Matching(`\w[\w+.-]*`, "a set of tags: ASCII letters, digits and _, and after the first character also -, + and .")
+	tagColors   = settings.Matching(`\w[\w+.-]*(:[0-9A-Fa-f]{6}){1,2}`, `a set of tags with their colours, such as "prod:ff0000" or "prod:ff0000:ffffff"`)
+	sendingCIDR = settings.Accepting(func(text string) bool {
+		_, err := netip.ParsePrefix(text)
+		return err == nil
+	}, `a network such as "10.0.0.0/24"`)
+)
+
+// option is a key of the options.
+func option(key string, form settings.Form, doc string) settings.Setting {
+	return settings.Setting{Name: key, Key: key, Place: settings.Whole{}, Form: form, Doc: doc}
+}
+
+// property is one in the property string of a key.
+func property(key, name string, form settings.Form, doc string) settings.Setting {
+	return settings.Setting{Name: strings.ReplaceAll(name, "-", "_"), Key: key, Place: settings.Prop{Name: name}, Form: form, Doc: doc}
+}
+
+// transport is how nodes send each other volumes and memory. The network is first: the type
+// that PVE wants beside it is the one that is left out where both go.
+func transport(key, since string) []settings.Setting {
+	typ := settings.Prop{Name: "type", Off: "secure"}
+	return []settings.Setting{
+		{
+			Name: "network", Key: key, Place: sendingNetwork{settings.Prop{Name: "network", Head: &typ}}, Form: rows.Formatted(settings.OneLine, sendingCIDR), Since: since,
+			Doc: "The network to use, such as `10.0.0.0/24`.",
+		},
+		{Name: "type", Key: key, Place: typ, Since: since, Form: settings.Choice("secure", "insecure"), Doc: "`secure` uses an SSH tunnel; `insecure` is faster and not encrypted. Defaults to `secure`."},
+	}
+}
+
+// sendingNetwork is the place of the network. With it goes the type that stands there for its
+// sake alone.
+type sendingNetwork struct{ settings.Prop }
+
+// Drop takes the network out.
+func (p sendingNetwork) Drop(value string) (string, error) {
+	rest, err := p.Prop.Drop(value)
+	if rest == p.Head.Name+"="+p.Head.Off {
+		return "", err
+	}
+	return rest, err
+}

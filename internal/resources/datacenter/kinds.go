@@ -1,0 +1,15 @@
+// Package datacenter has the resources for cluster options, notification targets and matchers,
+// and metric servers. Each is a table that [objects] runs.
+package datacenter
+
+import "terraform-provider-proxmox/internal/engine/objects"
+
+// Kinds lists the kinds of this package.
+func Kinds() []*objects.Kind {
+	return []*objects.Kind{
+		&clusterOptions,
+		&metricServer,
+		&notificationMatcher,
+		&notificationTarget,
+	}
+}

@@ -1,0 +1,16 @@
+package datacenter_test
+
+import (
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/objecttest"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/resources/datacenter"
+)
+
+type o = protocol.Object
+
+func TestCourses(t *testing.T) {
+	t.Parallel()
+	objecttest.Run(t, datacenter.Kinds())
+}

@@ -1,0 +1,190 @@
+package datacenter
+
+import (
+	"context"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/mapvalidator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/rows"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase/validators"
+)
+
+var notificationTarget = objects.Kind{
+	Name: "notification_target", Noun: "notification target", ID: "{name}",
+	Doc: "Manages a notification target, to which Proxmox VE sends notifications.\n\nConfigure exactly one of `gotify`, `sendmail`, `smtp` and `webhook`. A `proxmox_notification_matcher` selects what is sent to it. " +
+		"Targets and matchers share one namespace.",
+	List: "/cluster/notifications/targets", Item: "/cluster/notifications/endpoints/{type}/{name}", CreatePath: "/cluster/notifications/endpoints/{type}",
+	Lookup: objects.ItemAlways, HasDigest: true, RepeatedKeys: []string{"mailto", "mailto-user", "header", "secret", "delete"},
+	Types:  []string{"gotify", "sendmail", "smtp", "webhook"},
+	Decode: seeTarget, Encode: sendTarget, Check: checkTarget, Deletion: objects.Deletion{UsedBy: matchersOfTarget},
+	Settings: settings.Group{
+		Settings: notificationSettings(),
+		Groups: []*settings.Group{
+			{Name: "gotify", Doc: "A Gotify server.", Settings: slices.Concat(
+				[]settings.Setting{notificationNeeds("server", "server", "Its URL, such as `https://gotify.example.com`.")},
+				notificationSecret("token", "The application's token, which a new target needs"),
+			)},
+			{Name: "sendmail", Doc: "Mail by the node's own mail server.", Settings: append(recipients(),
+				notificationText("from", "from-address", "The sender's address. Defaults to `email_from` of the cluster's options."),
+			)},
+			{Name: "smtp", Doc: "Mail by another mail server.", Settings: slices.Concat(recipients(), []settings.Setting{
+				notificationNeeds("server", "server", "Name or address of the server."), notificationNeeds("from", "from-address", "The sender's address."),
+				{Name: "mode", Key: "mode", Place: settings.Whole{}, Form: settings.Choice("insecure", "starttls", "tls"), Absent: types.StringValue("tls"), Doc: "Encryption: `tls`, `starttls` or `insecure`. Defaults to `tls`."},
+				{Name: "port", Key: "port", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 65535}, Doc: "Its port. Defaults to that of the mode."},
+				notificationText("username", "username", "The user to log in as. Defaults to no login."),
+			}, notificationSecret("password", "The user's password"))},
+			{Name: "webhook", Doc: "An HTTP request. `url`, `body` and the values of `headers` are templates.", Settings: webhookSettings},
+		},
+	},
+}
+
+var webhookSettings = []settings.Setting{
+	notificationNeeds("url", "url", "The URL, in which `{{ url-encode title }}`, `{{ secrets.NAME }}` and the like are replaced.",
+		settings.Matching(`https?://([A-Za-z0-9.-]+|\[[0-9A-Fa-f:.]+\])(:\d+)?(/.*)?`, "an http or https URL whose host is followed by a slash or by nothing; templates can be used after that slash")),
+	{Name: "method", Key: "method", Place: settings.Whole{}, Source: settings.Required, Form: settings.Choice("post", "put", "get"), Doc: "`post`, `put` or `get`."},
+	{
+		Name: "body", Key: "body", Place: settings.Whole{}, Form: settings.Text{Stored: settings.Base64, Fold: func(body string) string { return body }},
+		Doc: "The body as plain text, in which `{{ title }}`, `{{ message }}`, `{{ severity }}`, `{{ timestamp }}`, `{{ fields.NAME }}` and `{{ secrets.NAME }}` are replaced. " +
+			"In JSON use `{{ json message }}` or `{{ escape message }}`. The provider encodes it in base64 for Proxmox VE, unless it is encoded already.",
+	},
+	{
+		Name: "headers", Key: "header", Place: settings.Whole{}, OnlyIfSet: true,
+		Form: settings.Pairs{Validators: []validator.Map{
+			mapvalidator.KeysAre(stringvalidator.RegexMatches(regexp.MustCompile("^[A-Za-z0-9!#$%&'*+.^_`|~-]+$"), `must be the name of an HTTP header, such as "Content-Type"`)),
+			mapvalidator.ValueStringsAre(stringvalidator.RegexMatches(regexp.MustCompile(`^[^\x00-\x08\x0a-\x1f\x7f]+$`), "must be one line that is not empty")),
+		}},
+		Doc: "HTTP headers, such as `{ Content-Type = \"application/json\" }`, which most services need. Put credentials into `secrets_wo`, and refer to them: `Bearer {{ secrets.token }}`. " +
+			"Headers that were set outside Terraform are left alone until this is configured.",
+	},
+	{
+		Name: "secrets_wo", Key: "secret", Source: settings.Secret,
+		Form: settings.Pairs{Validators: []validator.Map{
+			mapvalidator.KeysAre(stringvalidator.RegexMatches(regexp.MustCompile(`^[\w.-]+$`), "must consist of ASCII letters, digits, dots, hyphens and underscores")),
+		}},
+		Doc: "Secrets by name, for `{{ secrets.NAME }}`. Write-only: they are in no state and no plan. They are sent with a new target and when `secrets_wo_version` changes; `{}` then deletes all.",
+	},
+	{Name: "secrets_wo_version", Source: settings.Local, Form: settings.Integer{}, Doc: "Change it to send `secrets_wo` again."},
+}
+
+// The limits of PVE's notification library, which the API's schema does not show.
+const mostNotificationName, mostNotificationComment = 32, 128
+
+// notificationSettings are those that targets and matchers share.
+func notificationSettings() []settings.Setting {
+	return []settings.Setting{
+		{
+			Name: "name", Key: "name", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Doc: "Its name, of at most 32 characters.",
+			Form: settings.Text{Formats: []settings.Format{settings.AtMost(mostNotificationName)}, Validators: []validator.String{validators.ConfigName()}},
+		},
+		notificationText("comment", "comment", "A comment: one line of at most 128 characters.", settings.AtMost(mostNotificationComment)),
+		{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether it is enabled."},
+	}
+}
+
+// notificationText is a text in notifications.cfg, which is UTF-8 and takes no control characters.
+func notificationText(name, key, doc string, formats ...settings.Format) settings.Setting {
+	return settings.Setting{Name: name, Key: key, Place: settings.Whole{}, Form: rows.Formatted(settings.OneLine, append(formats, settings.NoControl)...), Doc: doc}
+}
+
+func notificationNeeds(name, key, doc string, formats ...settings.Format) settings.Setting {
+	s := notificationText(name, key, doc, formats...)
+	s.Source = settings.Required
+	return s
+}
+
+func notificationSecret(key, doc string) []settings.Setting {
+	both := rows.Secret(key, key, doc)
+	both[0].Form = rows.Formatted(settings.OneLine, settings.NoControl)
+	return both
+}
+
+// recipients are the settings of both kinds of mail.
+func recipients() []settings.Setting {
+	recipient := settings.Matching(`.{2,64}`, "from 2 to 64 characters long in each element")
+	return []settings.Setting{
+		several("to", "mailto", "The recipients' addresses. Set this, `to_users` or both.", recipient,
+			settings.Matching(`[\pL\w+~.-]+(@[A-Za-z0-9.-]+)?`, "a set of email addresses or local user names")),
+		several("to_users", "mailto-user", "Users of Proxmox VE who receive it, at the addresses that they have there.", recipient,
+			settings.Matching(`[^\s:/]+@[A-Za-z][\w.-]+`, `a set of users with their realm, such as "root@pam"`)),
+		notificationText("author", "author", "The sender's name. Defaults to `Proxmox VE`."),
+	}
+}
+
+// several are a set of texts, for each of which PVE takes the parameter once.
+func several(name, key, doc string, formats ...settings.Format) settings.Setting {
+	spelling := trimmedList("\n", "\n").As(settings.OneLine, append(formats, settings.NoControl)...)
+	return settings.Setting{Name: name, Key: key, Place: settings.Whole{}, Doc: doc, Form: settings.TextSet{Spelling: spelling}}
+}
+
+// trimmedList is a list whose items PVE trims. It is read sorted, without duplicates and blanks.
+func trimmedList(written, accepted string) settings.ListSpelling {
+	spelling := settings.Separated(written, accepted)
+	spelling.Split = func(text string) ([]string, error) {
+		var items []string
+		for _, item := range codec.SplitAny(text, accepted) {
+			if item = strings.TrimSpace(item); item != "" {
+				items = append(items, item)
+			}
+		}
+		slices.Sort(items)
+		return slices.Compact(items), nil
+	}
+	return spelling
+}
+
+// seeTarget shows a body that PVE stores but cannot decode, so that the plan repairs it.
+func seeTarget(target proxmox.Object) {
+	if _, usable := codec.FromBase64(target["body"]); !usable {
+		target["body"] = codec.ToBase64("(not in base64, so that nothing is delivered) " + target["body"])
+	}
+}
+
+// sendTarget sets the default mode of SMTP, which PVE cannot delete.
+func sendTarget(_ context.Context, _ *proxmox.Client, params url.Values) error {
+	if i := slices.Index(params["delete"], "mode"); i >= 0 {
+		params["delete"] = slices.Delete(params["delete"], i, i+1)
+		params.Set("mode", "tls")
+	}
+	return nil
+}
+
+// checkTarget refuses a target that lacks what PVE demands.
+func checkTarget(_ context.Context, c *objects.Change) {
+	for _, kind := range []string{"sendmail", "smtp"} {
+		if mail := settings.Fields(c.Plan.Values[kind]); mail != nil && rows.IsEmptySet(mail["to"]) && rows.IsEmptySet(mail["to_users"]) {
+			c.Diags.AddAttributeError(path.Root(kind), "Missing recipient of the notification target", "Set to, to_users or both: Proxmox VE needs at least one recipient.")
+		}
+	}
+	gotify := settings.Fields(c.Config.Values["gotify"])
+	if gotify != nil && settings.IsNull(gotify["token_wo"]) && (!c.State.Exists() || c.Deletes) {
+		c.Diags.AddAttributeError(path.Root("gotify").AtName("token_wo"), "Missing token of the Gotify target", "Set token_wo: Proxmox VE creates no Gotify target without it.")
+	}
+}
+
+// matchersOfTarget are the matchers that send to a target. A built-in one is only reset.
+func matchersOfTarget(ctx context.Context, c *objects.Change) ([]string, error) {
+	target, err := c.Current(ctx)
+	if err != nil || strings.HasSuffix(target["origin"], "builtin") {
+		return nil, err
+	}
+	matchers, err := c.Client.View.List(ctx, matchersPath, nil, nil)
+	var users []string
+	for _, matcher := range matchers {
+		if slices.Contains(strings.Fields(matcher["target"]), c.State.Text("name")) {
+			users = append(users, "notification matcher "+matcher["name"])
+		}
+	}
+	return users, err
+}

@@ -1,0 +1,104 @@
+package datacenter
+
+import (
+	"context"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/rows"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+const matchersPath = "/cluster/notifications/matchers"
+
+var notificationMatcher = objects.Kind{
+	Name: "notification_matcher", Noun: "notification matcher", ID: "{name}",
+	Doc:  "Manages a notification matcher, which routes matching notifications to targets.\n\nWithout a condition all notifications match.",
+	List: matchersPath, Item: matchersPath + "/{name}", Lookup: objects.ItemOnChange, HasDigest: true,
+	RepeatedKeys: []string{"target", "match-field", "match-calendar", "delete"},
+	// Severities in several directives mean something else when the mode changes.
+	Always: []string{"match-severity"},
+	Decode: seeMatcher, Encode: sendMatcher, Check: checkMatcher,
+	Settings: settings.Group{Settings: append(notificationSettings(),
+		several("targets", "target", "Names of the targets, such as `mail-to-root`.", settings.Matching(`[A-Za-z][\w-]+`, "a set of names of notification targets")),
+		matchFields(),
+		settings.Setting{
+			Name: "match_severities", Key: "match-severity", Place: settings.Whole{},
+			Form: settings.TextSet{Spelling: severityList.As(settings.OneLine,
+				settings.Matching(`info|notice|warning|error|unknown`, "a set of info, notice, warning, error and unknown"))},
+			Doc: "The severities that match, of `info`, `notice`, `warning`, `error` and `unknown`. Together they are one condition: any of them matches.",
+		},
+		several("match_calendars", "match-calendar", "Times of the day or the week, such as `mon..fri 8-17`. Each is a condition of its own.",
+			settings.Matching(`[A-Za-z,. ]*\d+(:\d+)? *- *\d+(:\d+)?`, `a set of times such as "8:00-17:00" or "mon..fri 8-17"`)),
+		settings.Setting{Name: "mode", Key: "mode", Place: settings.Whole{}, Form: settings.Choice("all", "any"), Absent: types.StringValue("all"), Doc: "Whether `all` or `any` of the conditions have to match. Defaults to `all`."},
+		settings.Setting{Name: "invert", Key: "invert-match", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether the notifications that do not match are sent instead. Defaults to `false`."},
+	)},
+}
+
+var (
+	severityList = trimmedList(",", ",\n")
+	// spacedValue is the whitespace around a value of an exact match, which PVE drops.
+	spacedValue = regexp.MustCompile(`\s*,\s*`)
+)
+
+func matchFields() settings.Setting {
+	s := several("match_fields", "match-field", "Conditions on fields, such as `exact:type=vzdump,replication` (any of these values) or `regex:hostname=^web`.",
+		settings.Matching(`(exact|regex):\w[\w.-]*=.*`, `a set of conditions such as "exact:type=vzdump" or "regex:hostname=^web"`))
+	form := s.Form.(settings.TextSet)
+	form.Spelling.Fold = func(condition string) string {
+		if field, values, _ := strings.Cut(condition, "="); strings.HasPrefix(field, "exact:") {
+			return field + "=" + spacedValue.ReplaceAllString(strings.TrimSpace(values), ",")
+		}
+		return condition
+	}
+	return rows.WithForm(s, form)
+}
+
+// seeMatcher reads the severities that do match. PVE may have several directives, and in the
+// mode all a notification has to be in each of them.
+func seeMatcher(matcher proxmox.Object) {
+	directives := strings.Split(matcher["match-severity"], "\n")
+	matching, _ := severityList.Split(matcher["match-severity"])
+	for _, directive := range directives {
+		listed, _ := severityList.Split(directive)
+		matching = slices.DeleteFunc(matching, func(severity string) bool { return matcher["mode"] != "any" && !slices.Contains(listed, severity) })
+	}
+	if matcher["match-severity"] = strings.Join(matching, ","); len(directives) > 1 && len(matching) == 0 {
+		matcher["match-severity"] = "(never matches)"
+	}
+}
+
+func sendMatcher(_ context.Context, _ *proxmox.Client, params url.Values) error {
+	if params.Get("match-severity") == "" {
+		params.Del("match-severity")
+	}
+	return nil
+}
+
+// checkMatcher warns of conditions that read as alternatives, and all have to match.
+func checkMatcher(_ context.Context, c *objects.Change) {
+	if mode := c.Plan.Values["mode"]; !c.Plan.Exists() || mode.IsUnknown() || settings.TextOf(mode) == "any" {
+		return
+	}
+	const summary = "All conditions of a notification matcher have to match"
+	if len(c.Plan.List("match_calendars")) > 1 {
+		c.Diags.AddAttributeWarning(path.Root("match_calendars"), summary,
+			`A notification matches only in a time that is in every element of match_calendars. For alternatives set mode = "any", or use a matcher for each.`)
+	}
+	exact := map[string]bool{}
+	for _, condition := range c.Plan.List("match_fields") {
+		field, _, _ := strings.Cut(condition, "=")
+		if exact[field] {
+			c.Diags.AddAttributeWarning(path.Root("match_fields"), summary,
+				"Two elements are about "+field+", and a field has one value. For alternatives list them in one element: \""+field+"=a,b\".")
+		}
+		exact[field] = strings.HasPrefix(field, "exact:")
+	}
+}

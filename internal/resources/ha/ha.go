@@ -1,0 +1,178 @@
+package ha
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/mapvalidator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/rows"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/validators"
+)
+
+var haRule = objects.Kind{
+	Name: "ha_rule", Noun: "HA rule", ShrinkingSets: []string{"guests"}, ID: "{name}",
+	Doc: "Manages an HA rule, which sets the `nodes` that guests run on, or by `affinity` whether they run together.\n\nIt needs Proxmox VE 9 or later. " +
+		"The guests must be HA-managed: see `ha` of `proxmox_vm` and `proxmox_container`. Proxmox VE rejects rules that contradict each other.",
+	List: "/cluster/ha/rules", Item: "/cluster/ha/rules/{rule}", HasDigest: true, Always: []string{"type"},
+	Versions: objects.Versions{Since: 9, Instead: "Use proxmox_ha_group instead."},
+	Decode:   seeRule, Encode: sendRule, Check: checkRule, Guests: objects.GuestsIn("guests"),
+	Settings: settings.Group{Arrange: arrangeRule, Settings: []settings.Setting{
+		haName("rule", "The rule's name."),
+		{
+			Name: "guests", Key: "resources", Place: settings.Whole{}, Source: settings.Required,
+			Form: settings.Integers{Validators: []validator.Set{setvalidator.SizeAtLeast(1)}}, Doc: "The VMIDs of the guests that the rule applies to.",
+		},
+		haNodes("The nodes that the guests run on, with their priorities. With `{ pve1 = 2, pve2 = 1 }` they run on `pve1`, and on `pve2` while `pve1` is down. Nodes of equal priority are interchangeable. " +
+			"A guest can be in only one node rule. If it is also in an affinity rule, all nodes must have the same priority."),
+		{
+			Name: "strict", Key: "strict", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
+			Doc: "Whether the guests are stopped if none of these nodes is available, instead of running on another.",
+		},
+		{
+			Name: "affinity", Key: "affinity", Place: settings.Whole{},
+			Form: settings.Text{Words: affinities, Validators: []validator.String{stringvalidator.OneOf(affinities...), stringvalidator.ExactlyOneOf(path.MatchRoot("nodes"))}},
+			Doc:  "`positive` keeps the guests on the same node, `negative` on separate nodes. Proxmox VE leaves a guest stopped rather than break the rule. Switching between `affinity` and `nodes` forces replacement.",
+		},
+		{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether the rule is enabled."},
+		rows.Comment(ruleComment),
+		{Name: "type", Key: "type", Place: settings.Whole{}, Source: settings.Reported, Fixed: true, Form: settings.Text{}, Doc: "The rule's type in Proxmox VE: `node-affinity` or `resource-affinity`."},
+	}},
+}
+
+var haGroup = objects.Kind{
+	Name: "ha_group", Noun: "HA group", ID: "{name}",
+	Doc:  "Manages an HA group of Proxmox VE 8: the nodes that HA-managed guests run on.\n\nA guest joins it with `ha = { group = … }`. Proxmox VE 9 converts groups to rules: see `proxmox_ha_rule`.",
+	List: "/cluster/ha/groups", Item: "/cluster/ha/groups/{group}", HasDigest: true,
+	Versions: objects.Versions{Until: 8, Instead: "The upgrade has converted groups to rules: replace this resource with a proxmox_ha_rule, and import the converted rule."},
+	Check:    checkHAGroup, Deletion: objects.Deletion{UsedBy: guestsOfHAGroup},
+	Settings: settings.Group{Settings: []settings.Setting{
+		haName("group", "The group's name."),
+		haNodes("The nodes with their priorities. Guests run on the available nodes with the highest priority."),
+		{
+			Name: "restricted", Key: "restricted", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
+			Doc: "Whether the guests are stopped if none of these nodes is available, instead of running on another.",
+		},
+		{
+			Name: "failback", Key: "nofailback", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true),
+			Doc: "Whether a guest moves back to a node of higher priority when that is available again.",
+		},
+		rows.Comment(settings.Comment | settings.Latin1),
+	}},
+}
+
+var (
+	affinities = []string{"positive", "negative"}
+	// haKind is what stands before the id of a guest in HA, as in "vm:110".
+	haKind = regexp.MustCompile(`\b(vm|ct):`)
+)
+
+// ruleComment is how PVE stores the comment of a rule, unlike all others.
+const ruleComment = settings.Percent | settings.NotZero
+
+// seeRule brings a rule into the form in which it is sent.
+func seeRule(rule proxmox.Object) {
+	rule["resources"], rule["comment"] = haKind.ReplaceAllString(rule["resources"], ""), ruleComment.Encode(rule["comment"])
+}
+
+func checkHAGroup(_ context.Context, c *objects.Change) {
+	c.Client.View.Expect("HA group", c.Plan.Text("name"))
+	if c.Plan.Exists() && settings.IsNull(c.Plan.Values["nodes"]) {
+		c.Diags.AddAttributeError(path.Root("nodes"), "Missing nodes of the HA group", "Name at least one node, such as nodes = { pve1 = 1 }.")
+	}
+}
+
+// guestsOfHAGroup are the guests under HA that are in a group.
+func guestsOfHAGroup(ctx context.Context, c *objects.Change) ([]string, error) {
+	resources, err := c.Client.View.List(ctx, "/cluster/ha/resources", nil, nil)
+	var guests []string
+	for _, resource := range resources {
+		if resource["group"] == c.State.Text("name") {
+			guests = append(guests, "guest "+haKind.ReplaceAllString(resource["sid"], ""))
+		}
+	}
+	return guests, err
+}
+
+func haName(key, doc string) settings.Setting {
+	return settings.Setting{
+		Name: "name", Key: key, Place: settings.Whole{}, Source: settings.Required, Fixed: true,
+		Form: settings.Text{Validators: []validator.String{validators.ConfigName()}}, Doc: doc,
+	}
+}
+
+func haNodes(doc string) settings.Setting {
+	return settings.Setting{
+		Name: "nodes", Key: "nodes", Place: settings.Whole{}, Doc: doc,
+		Form: settings.Priorities{Validators: []validator.Map{mapvalidator.SizeAtLeast(1), mapvalidator.KeysAre(validators.NodeName())}},
+	}
+}
+
+// arrangeRule plans the type of a rule, which makes another one of it.
+func arrangeRule(config, planned, _ map[string]attr.Value) {
+	planned["type"] = types.StringValue("resource-affinity")
+	if !settings.IsNull(config["nodes"]) {
+		planned["type"] = types.StringValue("node-affinity")
+	}
+}
+
+// sendRule says the type of a new rule, and of each guest what it is: PVE wants both. It
+// would leave a rule disabled that is sent disable=0.
+func sendRule(ctx context.Context, client *proxmox.Client, params url.Values) error {
+	enables := params.Get("disable") == "0"
+	if enables {
+		params.Del("disable")
+	}
+	switch isNew := params.Get("type") == ""; {
+	case isNew && params.Has("nodes"):
+		params.Set("type", "node-affinity")
+	case isNew:
+		params.Set("type", "resource-affinity")
+	case enables:
+		params.Set("delete", strings.Trim(params.Get("delete")+",disable", ","))
+	}
+	if !params.Has("resources") {
+		return nil
+	}
+	guests := strings.Split(params.Get("resources"), ",")
+	for i, id := range guests {
+		vmid, _ := strconv.Atoi(id)
+		guest, there, err := client.View.Guest(ctx, vmid)
+		if err != nil {
+			return err
+		}
+		if !there {
+			return fmt.Errorf("guest %d does not exist, or the token lacks VM.Audit on it", vmid)
+		}
+		guests[i] = proxmox.HASID(proxmox.Kind(guest.Type), vmid)
+	}
+	params.Set("resources", strings.Join(guests, ","))
+	return nil
+}
+
+// checkRule refuses what PVE would.
+func checkRule(_ context.Context, c *objects.Change) {
+	guests, known := c.Plan.Values["guests"].(types.Set)
+	if !known || settings.IsNull(c.Plan.Values["affinity"]) {
+		return
+	}
+	if !guests.IsUnknown() && len(guests.Elements()) < 2 {
+		c.Diags.AddAttributeError(path.Root("guests"), "Invalid HA rule: affinity needs at least two guests", "Add another guest, or set nodes instead of affinity.")
+	}
+	if !settings.IsNull(c.Plan.Values["strict"]) {
+		c.Diags.AddAttributeError(path.Root("strict"), "Invalid HA rule: strict applies only to a rule with nodes", "An affinity rule is always strict. Remove strict.")
+	}
+}

@@ -1,0 +1,14 @@
+// Package mapping has the resources for PCI, USB and directory mappings. Each is a table that
+// [objects] runs.
+package mapping
+
+import "terraform-provider-proxmox/internal/engine/objects"
+
+// Kinds lists the kinds of this package.
+func Kinds() []*objects.Kind {
+	return []*objects.Kind{
+		&directoryMapping,
+		&pciMapping,
+		&usbMapping,
+	}
+}

@@ -1,0 +1,108 @@
+package mapping
+
+import (
+	"regexp"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/rows"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/validators"
+)
+
+const pciMappingsPath = "/cluster/mapping/pci"
+
+// Mappings give devices of the nodes one name, so that a guest can have them on each node.
+// PVE wants all of their devices again with each change.
+var (
+	pciMapping = objects.Kind{
+		Name: "pci_mapping", Noun: "PCI mapping", ID: "{name}",
+		Doc: "Manages a PCI resource mapping, which gives PCI devices on several nodes one name for passthrough.\n\nA VM refers to it with `pci = { hostpci0 = { mapping = … } }`, and gets a free device on its node. " +
+			"Proxmox VE starts a VM only if `id`, `subsystem_id`, `iommu_group` and `mediated` are exactly as the device has them: `pvesh get /nodes/<node>/hardware/pci` shows them. " +
+			"With `Sys.Audit` on `/` the plan compares them and names the right values. Each apply and refresh reports the mismatches that the nodes find.",
+		List: pciMappingsPath, Item: pciMappingsPath + "/{id}", HasDigest: true, Always: []string{"map"}, RepeatedKeys: []string{"map"},
+		Decode: seeDevices, Check: checkPCIMapping, Inspect: verifyPCIMapping, Deletion: objects.Deletion{Warn: pciUse.warnOfDeletion},
+		Settings: settings.Group{Settings: append(mappingSettings("devices", "The devices.",
+			rows.Checked(part("path", "path", "Its address, such as `0000:01:00.0`, or `0000:01:00` for all of its functions."),
+				settings.Matching(pciAddress+`(;`+pciAddress+`)*`, "a PCI address with its domain, in lower case, such as 0000:01:00.0")),
+			deviceID("id", "id", true, "Vendor and device, as `lspci -n` shows them: `10de:2204`."),
+			deviceID("subsystem_id", "subsystem-id", false, "Vendor and device of the subsystem, as `lspci -nv` shows them. Required if the device has them, as nearly all do."),
+			settings.Setting{Name: "iommu_group", Place: settings.Prop{Name: "iommugroup"}, Form: settings.Integer{}, Doc: "Its IOMMU group. Required if it is in one, as every device is that can be passed through."},
+		), settings.Setting{
+			Name: "mediated", Key: "mdev", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
+			Doc: "Whether the devices are split into mediated devices. It must be `true` exactly if they can be. Defaults to `false`.",
+		})},
+	}
+	usbMapping = objects.Kind{
+		Name: "usb_mapping", Noun: "USB mapping", ID: "{name}",
+		Doc:  "Manages a USB resource mapping, which gives USB devices on several nodes one name for passthrough.\n\nA VM refers to it with `usb = { usb0 = { mapping = … } }`.",
+		List: "/cluster/mapping/usb", Item: "/cluster/mapping/usb/{id}", HasDigest: true, Always: []string{"map"}, RepeatedKeys: []string{"map"},
+		Decode: seeDevices, Check: usbUse.check, Deletion: objects.Deletion{Warn: usbUse.warnOfDeletion},
+		Settings: settings.Group{Settings: mappingSettings("devices", "The devices, at most one for each node.",
+			deviceID("id", "id", true, "Vendor and device, as `lsusb` shows them: `1a86:7523`."),
+			rows.Checked(rows.Optional("path", "path", "The USB port, such as `1-2`, to tell identical devices apart."), settings.Matching(`\d+-\d+(\.\d+)*`, "a bus and a port, such as 1-2 or 1-2.3")),
+		)},
+	}
+	directoryMapping = objects.Kind{
+		Name: "directory_mapping", Noun: "directory mapping", ID: "{name}",
+		Doc:  "Manages a directory mapping, which gives directories on several nodes one name for virtiofs.\n\nA VM refers to it with `virtiofs = { virtiofs0 = { mapping = … } }`.",
+		List: "/cluster/mapping/dir", Item: "/cluster/mapping/dir/{id}", HasDigest: true, Always: []string{"map"}, RepeatedKeys: []string{"map"},
+		Check: directoryUse.check, Deletion: objects.Deletion{Warn: directoryUse.warnOfDeletion},
+		Settings: settings.Group{Settings: mappingSettings("directories", "The directories, at most one for each node.",
+			rows.Checked(part("path", "path", "Its path, which has to exist."), settings.Matching(`/[^;,=()](.*\S)?`, "an absolute path other than / that does not end with whitespace")),
+		)},
+	}
+)
+
+const pciAddress = `[a-f0-9]{4,}:[a-f0-9]{2}:[a-f0-9]{2}(\.[a-f0-9])?`
+
+// mappingSettings are those of a mapping of some things, which each node has.
+func mappingSettings(name, doc string, of ...settings.Setting) []settings.Setting {
+	node := part("node", "node", "The node that has it.")
+	node.Form = settings.Text{Validators: []validator.String{validators.NodeName()}}
+	return []settings.Setting{
+		{
+			Name: "name", Key: "id", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
+			Form: settings.Text{Validators: []validator.String{validators.ConfigName()}}, Doc: "The mapping's name.",
+		},
+		{Name: "comment", Key: "description", Place: settings.Whole{}, Form: settings.Text{Stored: settings.OneLine | settings.Latin1}, Doc: "A comment."},
+		{Name: name, Key: "map", Place: settings.Whole{}, Source: settings.Required, Form: settings.Items{Of: &settings.Group{Settings: append([]settings.Setting{node}, of...)}, Validators: rows.AtLeastOne}, Doc: doc},
+	}
+}
+
+// part is a required property of one thing.
+func part(name, property, doc string) settings.Setting {
+	s := rows.Optional(name, property, doc)
+	s.Source = settings.Required
+	return s
+}
+
+var hexadecimalID = stringvalidator.RegexMatches(regexp.MustCompile(`^[0-9a-fA-F]{4}:[0-9a-fA-F]{4}$`), "must be two numbers of four hexadecimal digits, such as 10de:2204")
+
+// deviceID is the property of a vendor and a device.
+func deviceID(name, property string, isRequired bool, doc string) settings.Setting {
+	s := rows.Optional(name, property, doc)
+	if isRequired {
+		s.Source = settings.Required
+	}
+	// PVE accepts capitals, and compares them with the device's id, which has none.
+	s.Form = rows.Normalized{Text: settings.Text{Validators: []validator.String{hexadecimalID}}, Normalize: strings.ToLower}
+	return s
+}
+
+var capitalID = regexp.MustCompile(`(?m)(^|,)(subsystem-)?id=[0-9a-f:]*[A-F][0-9a-fA-F:]*`)
+
+// seeDevices reads an id in capitals as none, since it matches no device: the next apply
+// writes it in lower case.
+func seeDevices(mapping proxmox.Object) {
+	lines := strings.Split(capitalID.ReplaceAllString(mapping["map"], ""), "\n")
+	for i, line := range lines {
+		lines[i] = strings.TrimPrefix(line, ",")
+	}
+	mapping["map"] = strings.Join(lines, "\n")
+}

@@ -1,0 +1,163 @@
+package mapping
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/inuse"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/rows"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// mappingUse says how VMs name a kind of mapping.
+type mappingUse struct {
+	// noun is what messages call one, attribute the set of its entries.
+	noun, attribute string
+	slot            string
+	property        settings.Prop
+	// onePerNode is set where a node can have a single entry.
+	onePerNode bool
+}
+
+var (
+	pciUse       = mappingUse{noun: "PCI mapping", attribute: "devices", slot: "hostpci", property: settings.Prop{Name: "mapping"}}
+	usbUse       = mappingUse{noun: "USB mapping", attribute: "devices", slot: "usb", property: settings.Prop{Name: "mapping"}, onePerNode: true}
+	directoryUse = mappingUse{noun: "directory mapping", attribute: "directories", slot: "virtiofs", property: settings.Prop{Name: "dirid", Bare: true}, onePerNode: true}
+)
+
+// entries are the devices or directories of a mapping.
+func (m mappingUse) entries(d settings.Document) []map[string]attr.Value {
+	set, _ := d.Values[m.attribute].(types.Set)
+	var entries []map[string]attr.Value
+	for _, each := range set.Elements() {
+		entries = append(entries, settings.Fields(each))
+	}
+	return entries
+}
+
+// nodes are those of the entries, sorted; "" is one that is not known yet.
+func (m mappingUse) nodes(d settings.Document) []string {
+	var nodes []string
+	for _, entry := range m.entries(d) {
+		nodes = append(nodes, settings.TextOf(entry["node"]))
+	}
+	slices.Sort(nodes)
+	return nodes
+}
+
+func (m mappingUse) byGuests(name string) inuse.GuestUse {
+	return inuse.GuestUse{Slot: m.slot, Property: m.property, Names: []string{name}}
+}
+
+// warnOfDeletion names the VMs that do not start without the mapping.
+func (m mappingUse) warnOfDeletion(ctx context.Context, c *objects.Change) {
+	name := c.State.Text("name")
+	m.byGuests(name).Warn(ctx, c, "Deleting a mapping that guests use", m.noun+" "+name, "They do not start without it."+inuse.MoveGuestsFirst(c))
+}
+
+// check refuses two entries where a node can have one, and warns of VMs on nodes that lose theirs.
+func (m mappingUse) check(ctx context.Context, c *objects.Change) {
+	after := m.nodes(c.Plan)
+	for i, node := range after {
+		if m.onePerNode && i > 0 && node != "" && node == after[i-1] {
+			c.Diags.AddAttributeError(path.Root(m.attribute), "A mapping has two entries for one node", fmt.Sprintf("A %s can have one for node %s. Create a mapping for each.", m.noun, node))
+		}
+	}
+	dropped := slices.DeleteFunc(m.nodes(c.State), func(node string) bool { return slices.Contains(after, node) })
+	if c.Deletes || len(dropped) == 0 || len(after) == 0 || slices.Contains(after, "") {
+		return
+	}
+	use := m.byGuests(c.State.Text("name"))
+	use.OnNode = func(node string) bool { return slices.Contains(dropped, node) }
+	use.Warn(ctx, c, "Removing a mapping from nodes where it is in use", m.noun+" "+c.State.Text("name"), "They do not start on the nodes that are left out. Migrate them first.")
+}
+
+// checkPCIMapping compares the devices with those of the nodes. PVE creates a mapping unchecked,
+// and refuses to start a VM unless each property is as the device has it.
+func checkPCIMapping(ctx context.Context, c *objects.Change) {
+	pciUse.check(ctx, c)
+	mediated := c.Plan.Values["mediated"]
+	if settings.IsSame(c.Plan.Values["devices"], c.State.Values["devices"]) && settings.IsSame(mediated, c.State.Values["mediated"]) {
+		return
+	}
+	for _, entry := range pciUse.entries(c.Plan) {
+		node, paths := settings.TextOf(entry["node"]), settings.TextOf(entry["path"])
+		if paths == "" || !isOnline(ctx, c.Client, node) {
+			continue
+		}
+		devices, err := c.Client.View.List(ctx, "/nodes/{node}/hardware/pci", map[string]string{"node": node}, url.Values{"pci-class-blacklist": {""}})
+		if err != nil {
+			continue // That takes Sys.Audit on /. The check after the apply does not.
+		}
+		address, _, _ := strings.Cut(paths, ";")
+		at := slices.IndexFunc(devices, func(device proxmox.Object) bool { return device["id"] == address || device["id"] == address+".0" })
+		if at < 0 {
+			c.Diags.AddAttributeWarning(path.Root("devices"), "A PCI mapping names a device that is not there",
+				fmt.Sprintf("Node %s has no device %s, so no VM starts with it there. `lspci -Dn` on the node lists the addresses.", node, address))
+			continue
+		}
+		if fixes := pciFixes(entry, mediated, devices[at]); len(fixes) > 0 {
+			c.Diags.AddAttributeError(path.Root("devices"), "A PCI mapping does not match its device",
+				fmt.Sprintf("Proxmox VE starts no VM with device %s of node %s unless the mapping describes it exactly. If that is the right device, set:\n  %s", address, node, strings.Join(fixes, "\n  ")))
+		}
+	}
+}
+
+// pciFixes are the assignments that make an entry match a device.
+func pciFixes(entry map[string]attr.Value, mediated attr.Value, device proxmox.Object) []string {
+	id := func(prefix string) string {
+		if device[prefix+"vendor"] == "" || device[prefix+"device"] == "" {
+			return "null"
+		}
+		return strings.ReplaceAll(`"`+device[prefix+"vendor"]+":"+device[prefix+"device"]+`"`, "0x", "")
+	}
+	group := cmp.Or(strings.TrimPrefix(device["iommugroup"], "-1"), "null")
+	var fixes []string
+	for _, has := range [][2]string{{"id", id("")}, {"subsystem_id", id("subsystem_")}, {"iommu_group", group}} {
+		given := entry[has[0]]
+		if !given.IsUnknown() && strings.Trim(strings.ToLower(given.String()), "<>") != has[1] {
+			fixes = append(fixes, has[0]+" = "+has[1])
+		}
+	}
+	if can := device["mdev"] == "1"; !rows.IsUnknown(mediated) && settings.IsTrue(mediated) != can {
+		fixes = append(fixes, fmt.Sprintf("mediated = %t (beside devices)", can))
+	}
+	return fixes
+}
+
+func isOnline(ctx context.Context, client *proxmox.Client, name string) bool {
+	nodes, _ := client.View.Nodes(ctx)
+	return slices.ContainsFunc(nodes, func(node proxmox.Node) bool { return node.Node == name && node.Online() })
+}
+
+// verifyPCIMapping reports what the nodes themselves find wrong with a mapping: after it was
+// written, and at each refresh, since a new kernel or another slot changes what a device reports.
+func verifyPCIMapping(ctx context.Context, c *objects.Change) {
+	name := c.State.Text("name")
+	for _, node := range slices.Compact(pciUse.nodes(c.State)) {
+		if !isOnline(ctx, c.Client, node) {
+			continue
+		}
+		all, err := c.Client.View.List(ctx, pciMappingsPath, nil, url.Values{"check-node": {node}})
+		explain.AddWarning(c.Diags, "check the PCI mappings on node "+node, err)
+		at := slices.IndexFunc(all, func(each proxmox.Object) bool { return each["id"] == name })
+		if at < 0 {
+			continue
+		}
+		for _, check := range proxmox.Inner(all[at]["checks"]) {
+			c.Diags.AddWarning("No VM can start with a PCI mapping", fmt.Sprintf("Node %[1]s reports of mapping %[2]s: %[3]s\n\n"+
+				"Set id, subsystem_id, iommu_group and mediated to what `pvesh get /nodes/%[1]s/hardware/pci` shows for the device.", node, name, strings.TrimSpace(check["message"])))
+		}
+	}
+}

@@ -1,0 +1,314 @@
+package network
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+)
+
+const (
+	networkPath   = "/nodes/{node}/network"
+	interfacePath = networkPath + "/{iface}"
+	// upTime is how long an interface may take to come up once the node has applied it.
+	upTime = 20 * time.Second
+	// backTime is how long it may take to take a change back, whatever has become of the apply.
+	backTime = 2 * time.Minute
+)
+
+// wiring is the change of one interface, from the look before to the look after.
+type wiring struct {
+	client *proxmox.Client
+	names  map[string]string
+	// before is the node's network when nothing was changed yet.
+	before proxmox.NetworkConfig
+	// sent is set once something was written.
+	sent bool
+}
+
+// writeInterface writes an interface, has the node apply that, and takes it back where it
+// fails. Without parameters it applies what a run has written that was killed then.
+func writeInterface(ctx context.Context, client *proxmox.Client, plan settings.Document, _ proxmox.Object, params url.Values) error {
+	w, end, err := beginWiring(ctx, client, plan)
+	if err != nil {
+		return err
+	}
+	defer end()
+	was := w.before.Interface(w.names["iface"])
+	switch {
+	case was == nil:
+		params.Set("type", typeNamed(params.Get("type")))
+		if !params.Has("autostart") {
+			params.Set("autostart", "1")
+		}
+		err = w.send(ctx, http.MethodPost, params)
+	case len(params) > 0:
+		err = w.send(ctx, http.MethodPut, w.whole(was, params))
+	case w.before.Waiting == "" && !isDown(was):
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return w.apply(ctx)
+}
+
+// deleteInterface deletes an interface, has the node apply that, and takes it back where it
+// fails.
+func deleteInterface(ctx context.Context, client *proxmox.Client, state settings.Document) error {
+	w, end, err := beginWiring(ctx, client, state)
+	if err != nil {
+		return err
+	}
+	defer end()
+	if err := w.send(ctx, http.MethodDelete, nil); err != nil {
+		return err
+	}
+	return w.apply(ctx)
+}
+
+// beginWiring waits for other changes of the node's network by this provider, and refuses
+// to go on where those of others wait.
+func beginWiring(ctx context.Context, client *proxmox.Client, d settings.Document) (w *wiring, end func(), err error) {
+	w = &wiring{client: client, names: map[string]string{"node": d.Text("node"), "iface": d.Text("name")}}
+	end, err = takeNetwork(ctx, client, d.Text("node"))
+	if err != nil {
+		return nil, nil, err
+	}
+	w.before, err = client.Nodes.NetworkConfig(ctx, d.Text("node"))
+	if err == nil && !settings.IsTrue(d.Values["apply_waiting"]) {
+		err = w.refuseOthers()
+	}
+	if err != nil {
+		end()
+		return nil, nil, err
+	}
+	return w, end, nil
+}
+
+// wired are the nodes whose network is being changed, each with who does so: Proxmox VE
+// keeps all that waits on a node in one file.
+var wired sync.Map
+
+type wiredNode struct {
+	client *proxmox.Client
+	node   string
+}
+
+func takeNetwork(ctx context.Context, client *proxmox.Client, node string) (end func(), err error) {
+	held, _ := wired.LoadOrStore(wiredNode{client, node}, make(chan struct{}, 1))
+	turn := held.(chan struct{})
+	select {
+	case turn <- struct{}{}:
+		return func() { <-turn }, nil
+	case <-ctx.Done():
+		return nil, fmt.Errorf("wait for other changes of the network of node %s: %w", node, ctx.Err())
+	}
+}
+
+// refuseOthers refuses to apply what others have written, or may have.
+func (w *wiring) refuseOthers() error {
+	name := w.names["iface"]
+	changes, ours := pendingChanges(w.before), beneath(w.before, name)
+	for _, change := range changes {
+		for _, line := range change.lines {
+			if key, ports, _ := strings.Cut(line, " "); key == "ovs_ports" && slices.Equal(change.owners, []string{name}) {
+				for port := range strings.FieldsSeq(ports) {
+					ours[port] = true // PVE rewrites the stanza of a port that leaves.
+				}
+			}
+		}
+	}
+	for _, change := range changes {
+		if slices.ContainsFunc(change.owners, func(owner string) bool { return !ours[owner] }) {
+			return fmt.Errorf("node %s has pending network changes by others, or that cannot be attributed to %s, and they would be applied too. Nothing was changed. "+
+				"Apply or revert them in the web interface, under System > Network of the node, or set apply_waiting = true. They are:\n%s", w.names["node"], name, w.before.Waiting)
+		}
+	}
+	return nil
+}
+
+// send makes a call about the interface. Where its answer was lost, a look tells whether it
+// has arrived.
+func (w *wiring) send(ctx context.Context, method string, params url.Values) error {
+	path := proxmox.ObjectPath(interfacePath)
+	if method == http.MethodPost {
+		path = networkPath
+		params.Set("iface", w.names["iface"])
+	}
+	_, err := w.client.Objects.Change(ctx, method, path, w.names, params)
+	if w.sent = true; !apierrors.IsLostAnswer(err) {
+		return err
+	}
+	now, lookErr := w.client.Nodes.NetworkConfig(ctx, w.names["node"])
+	if lookErr == nil && now.Waiting != w.before.Waiting {
+		return nil
+	}
+	return errors.Join(err, lookErr)
+}
+
+// whole are the parameters of a change with what Proxmox VE forgets otherwise: a call
+// without an address leaves the interface without one.
+func (w *wiring) whole(was proxmox.Object, params url.Values) url.Values {
+	deleted := strings.Split(params.Get("delete"), ",")
+	for _, key := range []string{"type", "cidr", "cidr6", "gateway", "gateway6", "autostart"} {
+		if was[key] != "" && !params.Has(key) && !slices.Contains(deleted, key) {
+			params.Set(key, was[key])
+		}
+	}
+	if slices.Contains(deleted, "autostart") {
+		params.Set("autostart", "1")
+	}
+	// PVE erases the settings of bonds and ports that no bridge lists. It deletes before it sets.
+	if joined := joinedPorts(w.before, was["iface"]); len(joined) > 0 && (params.Has("ovs_ports") || slices.Contains(deleted, "ovs_ports")) {
+		params.Set("ovs_ports", strings.Join(append(strings.Fields(params.Get("ovs_ports")), joined...), " "))
+	}
+	return params
+}
+
+// typeNamed is Proxmox VE's name of a type.
+func typeNamed(known string) string {
+	for name, each := range interfaceTypes {
+		if each == known {
+			return name
+		}
+	}
+	return known
+}
+
+// apply has the node apply what waits, and looks whether the interface is up.
+func (w *wiring) apply(ctx context.Context) error {
+	err := w.reload(ctx)
+	if err == nil {
+		err = w.waitUntilUp(ctx)
+	}
+	if err == nil || !w.sent {
+		return err
+	}
+	// The time may be up, and still this has to be taken back.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), backTime)
+	defer cancel()
+	if backErr := w.takeBack(ctx); backErr != nil {
+		return fmt.Errorf("%w\n\nReverting the change failed too: %w. It is still in the configuration of node %s: check System > Network there before anything else is applied",
+			err, backErr, w.names["node"])
+	}
+	return fmt.Errorf("%w\n\nThe change of %s was reverted", err, w.names["iface"])
+}
+
+// reload has the node apply what waits. It is asked again where the call did not arrive.
+func (w *wiring) reload(ctx context.Context) error {
+	for {
+		_, err := w.client.Objects.Change(ctx, http.MethodPut, networkPath, map[string]string{"node": w.names["node"]}, nil)
+		if !apierrors.IsLostAnswer(err) {
+			return err
+		}
+		now, lookErr := w.client.Nodes.NetworkConfig(ctx, w.names["node"])
+		if lookErr != nil {
+			return errors.Join(err, lookErr)
+		}
+		if now.Waiting == "" {
+			return nil
+		}
+	}
+}
+
+// waitUntilUp waits until nothing waits any more, and the interface is up if it is to be.
+func (w *wiring) waitUntilUp(ctx context.Context) error {
+	short, cancel := context.WithTimeout(ctx, upTime)
+	defer cancel()
+	var lacks error
+	err := w.client.Retry(short, func() (again bool, err error) {
+		now, err := w.client.Nodes.NetworkConfig(short, w.names["node"])
+		switch {
+		case err != nil:
+			return apierrors.Passes(err), err
+		case now.Waiting != "":
+			lacks = fmt.Errorf("node %s has not applied the change", w.names["node"])
+		case isDown(now.Interface(w.names["iface"])):
+			lacks = fmt.Errorf("%s did not come up after node %s had applied the change", w.names["iface"], w.names["node"])
+		default:
+			return false, nil
+		}
+		return true, lacks
+	})
+	if err != nil && lacks != nil && ctx.Err() == nil {
+		return lacks // That the time is up for this look says nothing.
+	}
+	return err
+}
+
+// takeBack makes the interface what it was. What the node has not applied yet needs no apply.
+func (w *wiring) takeBack(ctx context.Context) error {
+	now, err := w.client.Nodes.NetworkConfig(ctx, w.names["node"])
+	if err != nil {
+		return err
+	}
+	if now.Waiting != "" && w.before.Waiting == "" {
+		_, err := w.client.Objects.Change(ctx, http.MethodDelete, networkPath, map[string]string{"node": w.names["node"]}, nil)
+		return err
+	}
+	was, is := w.before.Interface(w.names["iface"]), now.Interface(w.names["iface"])
+	switch {
+	case was == nil && is == nil:
+		return nil
+	case was == nil:
+		err = w.send(ctx, http.MethodDelete, nil)
+	case is == nil:
+		err = w.send(ctx, http.MethodPost, written(was, nil))
+	default:
+		err = w.send(ctx, http.MethodPut, written(was, is))
+	}
+	if err != nil || now.Waiting != "" {
+		return err
+	}
+	return w.reload(ctx)
+}
+
+// writtenKeys are those of an interface that Proxmox VE takes; the others follow from them.
+var writtenKeys = strings.Fields("autostart bond-primary bond_mode bond_xmit_hash_policy bridge_ports bridge_vids bridge_vlan_aware cidr cidr6 comments " +
+	"comments6 gateway gateway6 mtu ovs_bonds ovs_bridge ovs_options ovs_ports ovs_tag slaves type vlan-id vlan-raw-device")
+
+// written are the parameters that make an interface what it was.
+func written(was, is proxmox.Object) url.Values {
+	params := url.Values{}
+	var deleted []string
+	for _, key := range writtenKeys {
+		if was[key] != "" {
+			params.Set(key, was[key])
+		} else if is[key] != "" {
+			deleted = append(deleted, key)
+		}
+	}
+	if len(deleted) > 0 {
+		params.Set("delete", strings.Join(deleted, ","))
+	}
+	return params
+}
+
+// beneath are an interface and all that it is on.
+func beneath(network proxmox.NetworkConfig, name string) map[string]bool {
+	found := map[string]bool{name: true}
+	for range network.Interfaces {
+		for each := range maps.Clone(found) {
+			entry := network.Interface(each)
+			below, _, _ := strings.Cut(each, ".")
+			found[below] = true
+			for _, key := range []string{"bridge_ports", "slaves", "ovs_ports", "ovs_bonds", "ovs_bridge", "vlan-raw-device"} {
+				for _, port := range strings.Fields(entry[key]) {
+					found[port] = true
+				}
+			}
+		}
+	}
+	return found
+}

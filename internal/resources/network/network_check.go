@@ -1,0 +1,219 @@
+package network
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/inuse"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/rows"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// checkInterface refuses what Proxmox VE would reject or drop, and what would cut the node off.
+func checkInterface(ctx context.Context, c *objects.Change) {
+	if !c.Plan.Exists() {
+		return
+	}
+	checkInterfaceName(c)
+	checkBridge(c)
+	checkBond(c)
+	checkOVSPort(c)
+	node := c.Plan.Text("node")
+	if !settings.IsNull(c.Plan.Values["bridge"]) || !settings.IsNull(c.Plan.Values["ovs_bridge"]) {
+		c.Client.View.Expect("bridge", c.Plan.Text("name"), node)
+	}
+	if node == "" {
+		return
+	}
+	network, err := c.Client.View.NetworkConfig(ctx, node)
+	if err != nil {
+		explain.AddError(c.Diags, "read the network of node "+node, err)
+		return
+	}
+	checkNeighbours(c, network)
+	if !settings.IsTrue(c.Plan.Values["allow_lockout"]) {
+		refuseLockoutByChange(ctx, c, network)
+	}
+}
+
+// PVE tells most types of interfaces by their names when it reads the file.
+var (
+	bondName = regexp.MustCompile(`^bond\d+$`)
+	cardName = regexp.MustCompile(`^(eth\d+|en.+|ib.+)$`)
+)
+
+// checkInterfaceName refuses a name under which PVE would read the interface as another type.
+func checkInterfaceName(c *objects.Change) {
+	name := c.Plan.Text("name")
+	is := func(kind string) bool { return settings.IsKnown(c.Plan.Values[kind]) }
+	var why string
+	switch {
+	case name == "":
+		return
+	case (is("bond") || is("ovs_bond")) && !bondName.MatchString(name):
+		why = "Proxmox VE recognizes a bond by its name: bond0, bond1 …"
+	case (is("vlan") || is("ovs_port")) && bondName.MatchString(name):
+		why = "Proxmox VE would read it as a bond. Choose another name."
+	case is("ovs_port") && (cardName.MatchString(name) || strings.Contains(name, ".")):
+		why = "Proxmox VE would read it as a network card or a VLAN. Choose a name without a dot that does not begin with eth, en or ib."
+	}
+	if why != "" {
+		c.Diags.AddAttributeError(path.Root("name"), "Invalid name for this type of interface", name+": "+why)
+	}
+	vlan := settings.Fields(c.Plan.Values["vlan"])
+	if !settings.IsKnown(vlan["interface"]) || !settings.IsKnown(vlan["id"]) {
+		return
+	}
+	implied := vlanInName(name)
+	for key, value := range implied {
+		if text := strings.Trim(vlan[key].String(), `"`); text != value {
+			c.Diags.AddAttributeError(path.Root("vlan").AtName(key), "The VLAN's settings contradict its name",
+				fmt.Sprintf("The name %s implies %s, and not %s.", name, strings.Join(slices.Sorted(maps.Values(implied)), " and "), text))
+		}
+	}
+}
+
+// vlanInName is what Proxmox VE takes from the name of a VLAN.
+func vlanInName(name string) map[string]string {
+	if on, id, dotted := strings.Cut(name, "."); dotted {
+		return map[string]string{"interface": on, "id": id}
+	}
+	if id, ok := strings.CutPrefix(name, "vlan"); ok && strings.Trim(id, "0123456789") == "" && id != "" {
+		return map[string]string{"id": id}
+	}
+	return nil
+}
+
+func checkBridge(c *objects.Change) {
+	bridge, at := settings.Fields(c.Plan.Values["bridge"]), path.Root("bridge").AtName("vlans")
+	vlans := settings.BlankList.Items(bridge["vlans"])
+	if len(vlans) > 0 && !settings.IsTrue(bridge["vlan_aware"]) && !rows.IsUnknown(bridge["vlan_aware"]) {
+		c.Diags.AddAttributeError(at, "The bridge is not VLAN-aware", "Set vlan_aware = true, or remove vlans.")
+	}
+}
+
+func checkBond(c *objects.Change) {
+	bond, at := settings.Fields(c.Plan.Values["bond"]), path.Root("bond")
+	if rows.IsUnknown(bond["mode"]) {
+		return
+	}
+	mode, primary, slaves := settings.TextOf(bond["mode"]), settings.TextOf(bond["primary"]), settings.ItemsOf(bond["slaves"])
+	if settings.IsKnown(bond["hash_policy"]) && mode != "balance-xor" && mode != "802.3ad" {
+		c.Diags.AddAttributeError(at.AtName("hash_policy"), "The bond's mode has no hash policy", "Remove hash_policy, or use the mode balance-xor or 802.3ad.")
+	}
+	switch {
+	case primary == "":
+	case mode != "active-backup":
+		c.Diags.AddAttributeError(at.AtName("primary"), "The bond's mode has no primary interface", "Remove primary, or use the mode active-backup.")
+	case len(slaves) > 0 && !slices.Contains(slaves, "") && !slices.Contains(settings.BlankList.Items(bond["slaves"]), primary):
+		c.Diags.AddAttributeError(at.AtName("primary"), "The primary interface is not in the bond", "Add "+primary+" to slaves, or choose one of them.")
+	}
+}
+
+// ovsOwnOptions are the options of Open vSwitch that PVE takes out of a port's options, by
+// the attribute that sets them.
+var ovsOwnOptions = map[string]map[string]string{
+	"ovs_port": {"tag": "vlan"},
+	"ovs_bond": {"tag": "vlan", "bond_mode": "mode", "lacp": "mode"},
+}
+
+// checkOVSPort refuses what PVE does not keep of a port or a bond of Open vSwitch.
+func checkOVSPort(c *objects.Change) {
+	for kind, own := range ovsOwnOptions {
+		port := settings.Fields(c.Plan.Values[kind])
+		if port != nil && settings.IsFalse(c.Plan.Values["autostart"]) {
+			c.Diags.AddAttributeError(path.Root("autostart"), "A port of Open vSwitch starts with its bridge", "Proxmox VE ignores autostart = false for an "+kind+". Remove it.")
+		}
+		seen := map[string]bool{}
+		for word := range strings.FieldsSeq(settings.TextOf(port["options"])) {
+			key, value, _ := strings.Cut(word, "=")
+			var why string
+			switch {
+			case key == "" || value == "":
+				why = "Proxmox VE keeps only options of the form key=value, and drops other words."
+			case own[key] != "":
+				why = "Proxmox VE manages this option itself. Set " + own[key] + " instead."
+			case seen[key]:
+				why = "Proxmox VE keeps one value for each key. Set it once."
+			}
+			if seen[key] = true; why != "" {
+				c.Diags.AddAttributeError(path.Root(kind).AtName("options"), "Invalid option of Open vSwitch", fmt.Sprintf("%q: %s", word, why))
+			}
+		}
+	}
+}
+
+// checkNeighbours compares a planned interface with the others of its node.
+func checkNeighbours(c *objects.Change, network proxmox.NetworkConfig) {
+	for _, port := range settings.ItemsOf(settings.Fields(c.Plan.Values["ovs_bridge"])["ports"]) {
+		if joinsItself(network.Interface(port)) {
+			c.Diags.AddAttributeError(path.Root("ovs_bridge").AtName("ports"), "Not a physical port",
+				port+" is an ovs_bond or an ovs_port, which names its bridge itself. Remove it from ports.")
+		}
+	}
+	for group, key := range map[string]string{"ipv4": "gateway", "ipv6": "gateway6"} {
+		if !settings.IsKnown(settings.Fields(c.Plan.Values[group])["gateway"]) {
+			continue
+		}
+		for _, other := range network.Interfaces {
+			if name := other["iface"]; other[key] != "" && name != c.Plan.Text("name") && name != c.State.Text("name") {
+				c.Diags.AddAttributeWarning(path.Root(group).AtName("gateway"), "The node has a default gateway already",
+					name+" has one, and Proxmox VE rejects a second. Leave this one out, or remove that one first (depends_on orders the two within one run).")
+			}
+		}
+	}
+}
+
+var interfaceDeletion = objects.Deletion{
+	Refuse: refuseLockoutByDeletion, AllowedBy: "allow_lockout", Warn: warnOfBridgeUsers, UsedBy: interfacesOn,
+	Remedy: "Give the new interface another name and set `lifecycle { create_before_destroy = true }`, or replace what is on it in the same run (replace_triggered_by). " +
+		"A port and a default gateway can belong to one interface only, so move those in an apply of their own.",
+}
+
+// interfacesOn names the interfaces that PVE cannot write without the one that is deleted.
+func interfacesOn(ctx context.Context, c *objects.Change) ([]string, error) {
+	network, err := c.Client.View.NetworkConfig(ctx, c.State.Text("node"))
+	var users []string
+	for _, each := range network.Interfaces {
+		if slices.Contains(strings.Fields(each["bridge_ports"]+" "+each["slaves"]+" "+each["vlan-raw-device"]), c.State.Text("name")) {
+			users = append(users, "interface "+each["iface"])
+		}
+	}
+	slices.Sort(users)
+	return users, err
+}
+
+// warnOfBridgeUsers names what is attached to a bridge that PVE deletes all the same.
+func warnOfBridgeUsers(ctx context.Context, c *objects.Change) {
+	if c.Diags.HasError() || settings.IsNull(c.State.Values["bridge"]) && settings.IsNull(c.State.Values["ovs_bridge"]) {
+		return
+	}
+	const summary = "Deleting a bridge that is in use"
+	name, node := c.State.Text("name"), c.State.Text("node")
+	bridge := "bridge " + name + " of node " + node
+	use := inuse.AttachedTo(name)
+	use.OnNode = func(other string) bool { return other == node }
+	use.Warn(ctx, c, summary, bridge, "Running guests lose their network until they are restarted, and none starts without the bridge."+inuse.MoveGuestsFirst(c))
+
+	zones, err := inuse.NamesWhere(ctx, c.Client, inuse.ZonesPath, "SDN zone", "zone", func(zone proxmox.Object) bool {
+		return zone["bridge"] == name && (zone["nodes"] == "" || slices.Contains(strings.Split(zone["nodes"], ","), node))
+	})
+	explain.AddWarning(c.Diags, "check which SDN zones use "+bridge, err)
+	if len(zones) > 0 {
+		c.Diags.AddWarning(summary, fmt.Sprintf("The %s is used by %s. Their VNets stop working on this node. Move them to another bridge first.", bridge, objects.Listed(zones)))
+	}
+	network, _ := c.Client.View.NetworkConfig(ctx, node) // The refresh has read the same.
+	if joined := joinedPorts(network, name); len(joined) > 0 {
+		c.Diags.AddWarning(summary, fmt.Sprintf("The %s has the bonds and ports %s. Proxmox VE erases their settings and addresses with it. "+
+			"Destroy them first, or replace them in the same run (replace_triggered_by).", bridge, objects.Listed(joined)))
+	}
+}

@@ -1,0 +1,169 @@
+package network_test
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/objecttest"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+)
+
+// labWithCards has the unused network cards eth1 and eth2.
+func labWithCards(t *testing.T) *protocol.Lab {
+	t.Helper()
+	lab := objecttest.NewLab(t)
+	objecttest.Port.Send(t, lab)
+	objecttest.Post(t, lab, objecttest.NetworkPath, byhand.Params{"iface": "eth2", "type": "eth"})
+	objecttest.Reload.Send(t, lab)
+	return lab
+}
+
+func named(name string, config o) o {
+	return objecttest.With(o{"node": "pve1", "name": name}, config)
+}
+
+func newInterface(t *testing.T, lab *protocol.Lab, config o) *protocol.Resource {
+	t.Helper()
+	object := lab.Manage(t, objecttest.NetworkCourse.Kind)
+	objecttest.Settle(t, lab, object, config)
+	return object
+}
+
+func TestBridgeVLANAwareFalse(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	object := lab.Manage(t, objecttest.NetworkCourse.Kind)
+	for _, aware := range []bool{false, true, false} {
+		objecttest.Settle(t, lab, object, named("vmbr7", o{"bridge": o{"vlan_aware": aware}}))
+		if got := objecttest.StoredObject(t, lab, objecttest.NetworkPath+"/vmbr7")["bridge_vlan_aware"]; (got != nil) != aware {
+			t.Errorf("vlan_aware = %t gives bridge_vlan_aware %v", aware, got)
+		}
+	}
+}
+
+func TestOVSBridgePorts(t *testing.T) {
+	t.Parallel()
+	lab := labWithCards(t)
+	bridge := newInterface(t, lab, named("vmbr6", o{"ovs_bridge": o{"ports": []any{"eth1"}}}))
+	internal := named("mgmt", o{"ipv4": o{"address": "10.9.0.1/24"}, "ovs_port": o{"bridge": "vmbr6", "options": "trunks=10,20 vlan_mode=native-untagged"}})
+	object := newInterface(t, lab, internal)
+	for _, each := range []struct {
+		ports any
+		want  []string
+	}{{[]any{"eth2"}, []string{"eth2", "mgmt"}}, {nil, []string{"mgmt"}}} {
+		objecttest.Settle(t, lab, bridge, named("vmbr6", o{"ovs_bridge": o{"ports": each.ports}}))
+		got, _ := objecttest.StoredObject(t, lab, objecttest.NetworkPath+"/vmbr6")["ovs_ports"].(string)
+		if !slices.Equal(slices.Sorted(strings.FieldsSeq(got)), each.want) {
+			t.Errorf("ports = %v gives %q", each.ports, got)
+		}
+		objecttest.WantSettled(t, lab, object, internal)
+	}
+	objecttest.PlanOf(t, lab, bridge, named("vmbr6", o{"ovs_bridge": o{"ports": []any{"mgmt"}}})).Single(t, "Not a physical port")
+	objecttest.PlanOf(t, lab, bridge, nil).Single(t, "Deleting a bridge that is in use", "mgmt")
+}
+
+// TestInterfaceWrittenNotApplied leaves changes as a run does that is killed before the reload.
+func TestInterfaceWrittenNotApplied(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	config := named("vmbr7", o{"bridge": o{"vlan_aware": true}})
+	object := newInterface(t, lab, config)
+	other := named("vmbr8", o{"bridge": o{"vlan_aware": true}})
+	neighbour := newInterface(t, lab, other)
+	for _, each := range []struct {
+		written byhand.Params
+		config  o
+	}{
+		{byhand.Params{"mtu": 1400}, o{"mtu": 1400}},
+		{byhand.Params{"comments": "a\nb\nc"}, o{"comment": "a \r\nb\nc\n"}},
+		{byhand.Params{"bridge_vids": "10"}, o{"bridge": o{"vlan_aware": true, "vlans": []any{"10"}}}},
+	} {
+		each.written["type"], config = "bridge", objecttest.With(config, each.config)
+		objecttest.Put(t, lab, objecttest.NetworkPath+"/vmbr7", each.written)
+		objecttest.WantSettled(t, lab, neighbour, other)
+		if object.Refresh(t); object.State["applied"] != false {
+			t.Errorf("%v: applied is %v", each.written, object.State["applied"])
+		}
+		objecttest.Settle(t, lab, object, config)
+	}
+}
+
+func TestInterfaceRefusedInPlan(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	ovsPort := func(options string) o {
+		return named("mgmt", o{"ovs_port": o{"bridge": "vmbr6", "options": options}})
+	}
+	for _, each := range []struct {
+		config o
+		says   string
+	}{
+		{named("bond_lan", o{"bond": o{}}), "bond0, bond1"},
+		{named("uplink", o{"ovs_bond": o{"bridge": "vmbr6"}}), "bond0, bond1"},
+		{named("bond5", o{"vlan": o{"interface": "eth0", "id": 5}}), "read it as a bond"},
+		{named("enter", o{"ovs_port": o{"bridge": "vmbr6"}}), "network card"},
+		{objecttest.With(ovsPort("a=1"), o{"autostart": false}), "starts with its bridge"},
+		{ovsPort("-- set interface"), "key=value"},
+		{ovsPort("tag=5"), "Set vlan instead"},
+		{ovsPort("a=1\nb=2"), "line break"},
+		{named("bond0", o{"bond": o{"mode": "active-backup", "slaves": []any{"eth1"}, "primary": "eth2"}}), "not in the bond"},
+		{named("vmbr7", o{"bridge": o{"vlan_aware": true, "vlans": []any{"1-10"}}}), "from 2 to 4094"},
+		{named("vmbr7", o{"bridge": o{"ports": []any{"eth/1"}}}), "name of an interface"},
+		{named("vmbr7", o{"bridge": o{}, "comment": "0"}), "treats as empty"},
+	} {
+		_, diagnostics := lab.Manage(t, objecttest.NetworkCourse.Kind).Plan(t, each.config)
+		diagnostics.Errors().Says(t, each.says)
+	}
+}
+
+func TestSecondDefaultGateway(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	routed := func(name, prefix string) o {
+		return named(name, o{"bridge": o{}, "ipv4": o{"address": prefix + ".2/24", "gateway": prefix + ".1"}})
+	}
+	newInterface(t, lab, routed("vmbr7", "10.7.0"))
+	diagnostics := lab.Manage(t, objecttest.NetworkCourse.Kind).Apply(t, routed("vmbr8", "10.8.0"))
+	diagnostics.Warnings().Single(t, "default gateway already", "vmbr7")
+	if diagnostics.Errors().Single(t, "Default gateway already exists on interface 'vmbr7'"); diagnostics.Mention("import") {
+		t.Errorf("there is nothing to import: %s", diagnostics)
+	}
+}
+
+func TestCorosyncLinkIsGuarded(t *testing.T) {
+	t.Parallel()
+	for _, link := range []string{"fd00:0::11", "pve1-ring1"} {
+		lab := labWithCards(t)
+		config := named("vmbr7", o{"bridge": o{"ports": []any{"eth1"}}, "ipv6": o{"address": "fd00::11/64"}})
+		object := newInterface(t, lab, config)
+		destroy, _ := object.Plan(t, nil)
+		objecttest.Post(t, lab, "/nodes/pve1/hosts", byhand.Params{"data": "127.0.0.1 localhost\nfd00::11 pve1-ring1\n"})
+		protocol.Must(t, lab.Faults().AddCorosyncLink("pve1", link))
+		refusal := []string{"cut node pve1 off from its cluster", "corosync link 1", "allow_lockout = true"}
+		for _, next := range []o{nil, objecttest.With(config, o{"mtu": 1400}), objecttest.With(config, o{"name": "vmbr8"}), objecttest.With(config, o{"node": "pve2"})} {
+			objecttest.PlanOf(t, lab, object, next).Errors().Single(t, refusal...)
+		}
+		objecttest.PlanOf(t, lab, lab.Manage(t, objecttest.NetworkCourse.Kind), named("bond0", o{"bond": o{"slaves": []any{"eth1"}}})).Single(t, "It takes eth1", "corosync link 1")
+		destroy.Apply(t).Single(t, refusal...)
+		objecttest.Settle(t, lab, object, objecttest.With(config, o{"comment": "Cluster"}))
+		object.Replace(t, config, false, lab.Server).Errors().Single(t, refusal...)
+		objecttest.Settle(t, lab, object, objecttest.With(config, o{"mtu": 1400, "allow_lockout": true}))
+	}
+}
+
+func TestInterfaceInUse(t *testing.T) {
+	t.Parallel()
+	lab := labWithCards(t)
+	bond, bridge := named("bond0", o{"bond": o{"slaves": []any{"eth1"}}}), named("vmbr7", o{"bridge": o{"ports": []any{"bond0"}}})
+	below, object := newInterface(t, lab, bond), newInterface(t, lab, bridge)
+	objecttest.PlanOf(t, lab, below, objecttest.With(bond, o{"name": "bond1"})).Single(t, "used by interface vmbr7", "create_before_destroy")
+
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"name": "db", "net1": "virtio,bridge=vmbr7"}))
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve2", 102, byhand.Params{"net0": "virtio,bridge=vmbr7"}))
+	objecttest.Call{Method: http.MethodPost, Path: "/cluster/sdn/zones", Params: byhand.Params{"zone": "lab", "type": "vlan", "bridge": "vmbr7"}}.Send(t, lab)
+	objecttest.PlanOf(t, lab, object, nil).Warnings().Says(t, "bridge vmbr7 of node pve1: 101 (db).", "SDN zone lab")
+	objecttest.PlanOf(t, lab, object, objecttest.With(bridge, o{"name": "vmbr8"})).Warnings().Says(t, "101 (db).", "create_before_destroy")
+}

@@ -1,0 +1,279 @@
+package network
+
+import (
+	"context"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/rows"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/validators"
+)
+
+var networkInterface = objects.Kind{
+	Name: "network_interface", Noun: "network interface", ID: "{node}/{name}",
+	Doc: "Manages a network interface of a node: a Linux bridge, bond or VLAN, or an Open vSwitch bridge, bond or port.\n\nProxmox VE keeps network changes pending, and applies them all at once. " +
+		"This resource writes a change, applies it and checks the interface; if that fails, it reverts the change. " +
+		"It changes nothing while the node has pending changes by others.\n\n" +
+		"A plan that might cut the provider off from the node, or the node off from its cluster (a corosync link), is refused. " +
+		"Refer to other interfaces by their resources, so that they are created first.",
+	List: networkPath, Item: interfacePath, Scopes: map[string]string{"node": "node"},
+	Types: []string{"bridge", "bond", "vlan", "ovs_bridge", "ovs_bond", "ovs_port"},
+	Calls: &objects.Calls{Read: readInterfaces, Write: writeInterface, Delete: deleteInterface},
+	HideInQuery: func(each proxmox.Object) bool {
+		return !slices.Contains(slices.Collect(maps.Values(interfaceTypes)), each["type"])
+	},
+	Check: checkInterface, Deletion: interfaceDeletion,
+	Settings: settings.Group{
+		Settings: []settings.Setting{
+			rows.NodeSetting,
+			{
+				Name: "name", Key: "iface", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
+				Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(interfaceName, "a name of 2 to 15 letters, digits and underscores, beginning with a letter; a VLAN's may end with a dot and its number")}},
+				Doc:  "The interface's name, such as `vmbr1`. Bonds are named `bond0`, `bond1` and so on.",
+			},
+			{Name: "comment", Key: "comments", Place: settings.Whole{}, Form: settings.Text{Stored: settings.NotZero, Fold: trimLines}, Doc: "What the interface is for."},
+			{
+				Name: "mtu", Key: "mtu", Place: settings.Whole{}, Form: settings.Integer{Least: 1280, Most: 65520},
+				Doc: "The MTU in bytes. It cannot exceed that of the underlying interface.",
+			},
+			{
+				Name: "autostart", Key: "autostart", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true),
+				Doc: "Whether the interface is up, now and after a restart of the node.",
+			},
+			{
+				Name: "allow_lockout", Source: settings.Local, Form: settings.Boolean{},
+				Doc: "Allows a change that may cut the provider off from the node or take down one of its corosync links. Before a destroy, apply it first.",
+			},
+			{
+				Name: "apply_waiting", Source: settings.Local, Form: settings.Boolean{},
+				Doc: "Whether pending changes by others on the node are applied together with this interface's. Otherwise they block any change of it.",
+			},
+			{
+				Name: "applied", Key: "applied", Place: settings.Whole{}, Source: settings.Reported, Form: settings.Boolean{},
+				Doc: "Whether the configuration is active on the node. If not, for example after an interrupted run, the next apply activates it.",
+			},
+		},
+		Groups: []*settings.Group{
+			addressGroup("ipv4", "", "10.0.0.2/24", validators.IPv4CIDR(), validators.IPv4()),
+			addressGroup("ipv6", "6", "2a01:4f8::2/64", validators.IPv6CIDR(), validators.IPv6()),
+			{
+				Name: "bridge", Doc: "A Linux bridge, to which guests are attached.",
+				Settings: []settings.Setting{
+					portsSetting("ports", "bridge_ports", "The bridge's ports."),
+					{
+						Name: "vlan_aware", Key: "bridge_vlan_aware", Place: settings.Whole{}, Form: presenceFlag{}, Absent: types.BoolValue(false),
+						Doc: "Whether the bridge is VLAN-aware, so that guests can use VLAN tags. Defaults to `false`.",
+					},
+					{
+						Name: "vlans", Key: "bridge_vids", Place: settings.Whole{}, Absent: settings.TextSetOf("2-4094"), Form: rows.SetOf(settings.BlankList, vlanRange),
+						Doc: "The VLANs of a bridge that is `vlan_aware`, such as `[\"10\", \"20-29\"]`. Defaults to all.",
+					},
+				},
+			},
+			{
+				Name: "bond", Doc: "A Linux bond.",
+				Settings: []settings.Setting{
+					portsSetting("slaves", "slaves", "The bond's member interfaces."),
+					{
+						Name: "mode", Key: "bond_mode", Place: settings.Whole{}, Absent: types.StringValue("balance-rr"),
+						Form: settings.Choice("balance-rr", "active-backup", "balance-xor", "broadcast", "802.3ad", "balance-tlb", "balance-alb"),
+						Doc:  "The bonding mode.",
+					},
+					{
+						Name: "hash_policy", Key: "bond_xmit_hash_policy", Place: settings.Whole{}, Form: settings.Choice("layer2", "layer2+3", "layer3+4"),
+						Doc: "The transmit hash policy, for the modes `balance-xor` and `802.3ad`.",
+					},
+					{
+						Name: "primary", Key: "bond-primary", Place: settings.Whole{}, Form: settings.Text{Stored: settings.OneLine, Formats: otherInterface.Formats},
+						Doc: "The preferred member, for the mode `active-backup`.",
+					},
+				},
+			},
+			{
+				Name: "vlan", Doc: "A Linux VLAN interface.",
+				Settings: []settings.Setting{
+					{
+						Name: "interface", Key: "vlan-raw-device", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: otherInterface,
+						Doc: "The parent interface (VLAN raw device).",
+					},
+					{
+						Name: "id", Key: "vlan-id", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Integer{Least: 1, Most: 4094},
+						Doc: "The VLAN id. Defaults to the one in the name, as in `eno1.20` or `vlan20`.",
+					},
+				},
+			},
+			{
+				Name: "ovs_bridge", Doc: "An Open vSwitch bridge. The node needs the package `openvswitch-switch`.",
+				Settings: []settings.Setting{
+					portsSetting("ports", "ovs_ports", "The bridge's physical ports. An `ovs_bond` or `ovs_port` joins by its own `bridge`."),
+					{
+						Name: "options", Key: "ovs_options", Place: settings.Whole{}, Form: settings.Text{Stored: settings.Comment | settings.ASCII, Validators: ovsOptionsLength},
+						Doc: "Further options of Open vSwitch, as `ovs-vsctl` takes them.",
+					},
+				},
+			},
+			{
+				Name: "ovs_bond", Doc: "An Open vSwitch bond.",
+				Settings: []settings.Setting{
+					ovsBridge,
+					portsSetting("slaves", "ovs_bonds", "The bond's member interfaces."),
+					{
+						Name: "mode", Key: "bond_mode", Place: settings.Whole{}, Absent: types.StringValue("active-backup"),
+						Form: settings.Choice("active-backup", "balance-slb", "lacp-balance-slb", "lacp-balance-tcp"),
+						Doc:  "The bonding mode.",
+					},
+					ovsTag, ovsOptions,
+				},
+			},
+			{Name: "ovs_port", Doc: "An internal port of the node on an Open vSwitch bridge (OVS IntPort).", Settings: []settings.Setting{ovsBridge, ovsTag, ovsOptions}},
+		},
+		// What is planned is always applied.
+		Arrange: func(_, planned, _ map[string]attr.Value) { planned["applied"] = types.BoolValue(true) },
+	},
+}
+
+// interfaceName is what Proxmox VE takes and Linux, too.
+var interfaceName = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9_]{1,14}(\.\d{1,4})?$`)
+
+var (
+	ovsBridge = settings.Setting{
+		Name: "bridge", Key: "ovs_bridge", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: otherInterface,
+		Doc: "The Open vSwitch bridge that it belongs to.",
+	}
+	ovsTag = settings.Setting{Name: "vlan", Key: "ovs_tag", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 4094}, Doc: "The VLAN tag."}
+	// ovsOptions are those of a port or a bond, which PVE returns in any order.
+	ovsOptions = settings.Setting{
+		Name: "options", Key: "ovs_options", Place: settings.Whole{},
+		Form: settings.Text{Stored: settings.OneLine | settings.ASCII, Fold: sortWords, Validators: ovsOptionsLength},
+		Doc:  "Further options of Open vSwitch, each as `key=value`, with blanks between them. Their order makes no difference.",
+	}
+	ovsOptionsLength = []validator.String{stringvalidator.LengthAtMost(1024)}
+	// otherInterface is the name of an interface that another one refers to.
+	otherInterface = settings.Text{Stored: settings.OneLine, Formats: []settings.Format{rows.InterfaceFormat}, Validators: []validator.String{rows.NotBlank}}
+)
+
+// vlanRange is a VLAN of a bridge, or a range of them.
+var vlanRange = settings.Accepting(func(text string) bool {
+	from, to, isRange := strings.Cut(text, "-")
+	first, _ := strconv.Atoi(from)
+	last, _ := strconv.Atoi(to)
+	return first >= 2 && max(first, last) <= 4094 && (!isRange || first < last)
+}, `a VLAN from 2 to 4094 or an ascending range of them, such as "20-29"`)
+
+// presenceFlag is a flag that PVE treats as true whenever it is sent, so that false is never sent.
+type presenceFlag struct{ settings.Boolean }
+
+// Print writes PVE's text.
+func (f presenceFlag) Print(value attr.Value) string {
+	if !settings.IsTrue(value) {
+		return ""
+	}
+	return f.Boolean.Print(value)
+}
+
+func sortWords(text string) string { return strings.Join(slices.Sorted(strings.FieldsSeq(text)), " ") }
+
+// trimLines is a comment as the file keeps it: no line ends with whitespace.
+func trimLines(text string) string {
+	lines := strings.Split(strings.TrimSpace(text), "\n")
+	for i, line := range lines {
+		lines[i] = strings.TrimRightFunc(line, unicode.IsSpace)
+	}
+	return strings.Join(lines, "\n")
+}
+
+func portsSetting(name, key, doc string) settings.Setting {
+	return settings.Setting{Name: name, Key: key, Place: settings.Whole{}, Form: rows.SetOf(settings.BlankList, rows.InterfaceFormat), Doc: doc}
+}
+
+func addressGroup(name, suffix, example string, address, gateway validator.String) *settings.Group {
+	return &settings.Group{
+		Name: name, Doc: "The node's address and gateway on this interface.",
+		Settings: []settings.Setting{
+			{
+				Name: "address", Key: "cidr" + suffix, Place: settings.Whole{}, Source: settings.Required, Form: settings.Text{Validators: []validator.String{address}},
+				Doc: "The address with its prefix length, such as `" + example + "`.",
+			},
+			{
+				Name: "gateway", Key: "gateway" + suffix, Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{gateway}},
+				Doc: "The default gateway. A node can have only one.",
+			},
+		},
+	}
+}
+
+// interfaceTypes are Proxmox VE's names of the types.
+var interfaceTypes = map[string]string{
+	"bridge": "bridge", "bond": "bond", "vlan": "vlan", "OVSBridge": "ovs-bridge", "OVSBond": "ovs-bond", "OVSIntPort": "ovs-port",
+}
+
+// readInterfaces lists the interfaces of a node, or of all that are online.
+func readInterfaces(ctx context.Context, client *proxmox.Client, names map[string]string, refresh bool) ([]proxmox.Object, error) {
+	return objects.OfNodes(ctx, client, names, func(node string) ([]proxmox.Object, error) {
+		read := client.Nodes.NetworkConfig
+		if refresh {
+			read = client.View.NetworkConfig
+		}
+		network, err := read(ctx, node)
+		var all []proxmox.Object
+		pending := pendingChanges(network)
+		for _, each := range network.Interfaces {
+			all = append(all, seeInterface(network, pending, each))
+		}
+		return all, err
+	})
+}
+
+// seeInterface is an interface with the keys of the settings.
+func seeInterface(network proxmox.NetworkConfig, pending []pendingChange, each proxmox.Object) proxmox.Object {
+	seen := maps.Clone(each)
+	if known := interfaceTypes[each["type"]]; known != "" {
+		seen["type"] = known
+	}
+	seen["comments"] = strings.TrimSuffix(each["comments"], "\n") // PVE ends it with one.
+	if seen["autostart"] == "" {
+		seen["autostart"] = "0"
+	}
+	if joined := joinedPorts(network, each["iface"]); len(joined) > 0 {
+		ports := slices.DeleteFunc(strings.Fields(each["ovs_ports"]), func(port string) bool { return slices.Contains(joined, port) })
+		seen["ovs_ports"] = strings.Join(ports, " ")
+	}
+	seen["applied"] = "1"
+	if isPending(pending, each["iface"]) || isDown(each) {
+		seen["applied"] = "0"
+	}
+	return seen
+}
+
+// isDown reports whether an interface is not up that should be.
+func isDown(each proxmox.Object) bool { return each["autostart"] == "1" && each["active"] != "1" }
+
+// joinsItself reports whether an interface is a bond or an internal port of Open vSwitch. PVE
+// gives physical ports the key ovs_bridge too.
+func joinsItself(each proxmox.Object) bool {
+	return each["ovs_type"] == "OVSBond" || each["ovs_type"] == "OVSIntPort"
+}
+
+// joinedPorts are the ports of a bridge of Open vSwitch that name it themselves. PVE lists
+// them with the others.
+func joinedPorts(network proxmox.NetworkConfig, bridge string) []string {
+	var joined []string
+	for _, each := range network.Interfaces {
+		if each["ovs_bridge"] == bridge && joinsItself(each) {
+			joined = append(joined, each["iface"])
+		}
+	}
+	return joined
+}

@@ -1,0 +1,200 @@
+package network
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// harmless attributes of an interface have no part in what goes over it.
+var harmless = []string{"comment", "allow_lockout", "apply_waiting", "applied", "timeouts"}
+
+// refuseLockoutByChange refuses a creation or an update that may cut the node off.
+func refuseLockoutByChange(ctx context.Context, c *objects.Change, network proxmox.NetworkConfig) {
+	if was := network.Interface(c.State.Text("name")); was != nil && !c.Deletes && losesAddress(c, was) {
+		c.Diags.AddAttributeError(path.Root("name"), was["iface"]+" would lose its DHCP address",
+			"The API of Proxmox VE supports only static addresses, and any change removes DHCP from the interface. "+
+				"Give it a static address here, leave it as it is, or change it in /etc/network/interfaces on the node. If it needs none, set allow_lockout = true.")
+		return
+	}
+	node := c.Plan.Text("node")
+	vital := vitalInterfaces(ctx, c, node, network)
+	if link, is := vital[c.State.Text("name")]; is && !c.Deletes && changesWiring(c) {
+		link.refuse(c, node, "")
+		return
+	}
+	had := portsOf(c.State)
+	for _, port := range portsOf(c.Plan) {
+		if link, is := vital[port]; is && !slices.Contains(had, port) {
+			link.refuse(c, node, "It takes "+port+": ")
+			return
+		}
+	}
+}
+
+// refuseLockoutByDeletion refuses to destroy or replace an interface that the node depends on.
+func refuseLockoutByDeletion(ctx context.Context, c *objects.Change) {
+	node := c.State.Text("node")
+	network, err := c.Client.View.NetworkConfig(ctx, node)
+	if err != nil {
+		explain.AddError(c.Diags, "read the network of node "+node, err)
+		return
+	}
+	if link, is := vitalInterfaces(ctx, c, node, network)[c.State.Text("name")]; is {
+		link.refuse(c, node, "")
+	}
+}
+
+// losesAddress reports whether a change takes an address away that nobody has configured here.
+func losesAddress(c *objects.Change, was proxmox.Object) bool {
+	if !changesWiring(c) && settings.IsSame(c.Plan.Values["comment"], c.State.Values["comment"]) {
+		return false
+	}
+	gets := func(method string) bool { return method == "dhcp" || method == "auto" }
+	return gets(was["method"]) && settings.IsNull(c.Plan.Values["ipv4"]) || gets(was["method6"]) && settings.IsNull(c.Plan.Values["ipv6"])
+}
+
+// lifeline is why a node depends on an interface.
+type lifeline struct {
+	why string
+	// corosync is set where the node needs it for its quorum, and the provider does not.
+	corosync bool
+}
+
+func (l lifeline) refuse(c *objects.Change, node, lead string) {
+	summary, remedy := "This may cut the provider off from node "+node, "Make the change where you have other access to the node, such as at its console. If something else keeps it reachable"
+	if l.corosync {
+		summary = "This may cut node " + node + " off from its cluster"
+		remedy = "A node without a corosync link loses quorum, and with HA active it resets itself with all its guests. " +
+			"Move the link in /etc/pve/corosync.conf first. If another link stays up, or the address stays reachable"
+	}
+	c.Diags.AddAttributeError(path.Root("name"), summary, lead+l.why+".\n\n"+remedy+", set allow_lockout = true; before a destroy, apply that first.")
+}
+
+// vitalInterfaces finds the interfaces with an address by which the provider, the node that it
+// asks or corosync reaches a node, and what those are on. It adds the error where it cannot.
+func vitalInterfaces(ctx context.Context, c *objects.Change, node string, network proxmox.NetworkConfig) map[string]lifeline {
+	addresses, err := vitalAddresses(ctx, c.Client, node)
+	if err != nil {
+		explain.AddError(c.Diags, "find out how the provider and the cluster reach node "+node, err)
+		return nil
+	}
+	found := map[string]lifeline{}
+	for _, each := range network.Interfaces {
+		var links []lifeline
+		if each["method"] == "dhcp" {
+			links = append(links, lifeline{why: "an address by DHCP, by which the provider reaches the node"})
+		}
+		for _, key := range []string{"address", "address6"} {
+			if address, err := netip.ParseAddr(each[key]); err == nil && addresses[address].why != "" {
+				links = append(links, addresses[address])
+			}
+		}
+		if len(links) == 0 {
+			continue
+		}
+		for name := range beneath(network, each["iface"]) {
+			link := links[0]
+			if link.why = each["iface"] + " has " + link.why; name != each["iface"] {
+				link.why += ", and is on " + name
+			}
+			found[name] = link
+		}
+	}
+	return found
+}
+
+// vitalAddresses are the endpoint's, the one that the node's name resolves to, and those of its
+// corosync links. /cluster/status reports the second, which need not be a link.
+func vitalAddresses(ctx context.Context, client *proxmox.Client, node string) (map[netip.Addr]lifeline, error) {
+	addresses, err := corosyncLinks(ctx, client, node)
+	if err != nil {
+		return nil, err
+	}
+	endpoint, err := client.EndpointAddress(ctx)
+	if err != nil {
+		return nil, err
+	}
+	status, err := client.Cluster.Status(ctx)
+	reached := []netip.Addr{endpoint}
+	for _, each := range status.Nodes {
+		if address, err := netip.ParseAddr(each.IP); err == nil && each.Name == node {
+			reached = append(reached, address)
+		}
+	}
+	for _, address := range reached {
+		addresses[address] = lifeline{why: address.String() + ", by which the provider reaches the node"}
+	}
+	return addresses, err
+}
+
+// mostLinks is how many links corosync can have.
+const mostLinks = 8
+
+// corosyncLinks are the addresses of a node's links. A link that is given by a host name is
+// looked up in the node's /etc/hosts.
+func corosyncLinks(ctx context.Context, client *proxmox.Client, node string) (map[netip.Addr]lifeline, error) {
+	links := map[netip.Addr]lifeline{}
+	members, err := client.View.List(ctx, "/cluster/config/nodes", nil, nil)
+	at := slices.IndexFunc(members, func(member proxmox.Object) bool { return member["node"] == node })
+	if at < 0 {
+		return links, err
+	}
+	for number := range mostLinks {
+		host := members[at][fmt.Sprintf("ring%d_addr", number)]
+		address, err := netip.ParseAddr(host)
+		if err != nil && host != "" {
+			if address, err = lookUpHost(ctx, client, node, host); err != nil {
+				return nil, err
+			}
+		}
+		if address.IsValid() {
+			links[address] = lifeline{why: fmt.Sprintf("%s, the address of corosync link %d", address, number), corosync: true}
+		}
+	}
+	return links, nil
+}
+
+// lookUpHost finds a name in a node's /etc/hosts; the zero address where it is not there.
+func lookUpHost(ctx context.Context, client *proxmox.Client, node, host string) (netip.Addr, error) {
+	files, err := client.View.List(ctx, "/nodes/{node}/hosts", map[string]string{"node": node}, nil)
+	for _, file := range files {
+		for line := range strings.Lines(file["data"]) {
+			entry, _, _ := strings.Cut(line, "#")
+			if words := strings.Fields(strings.ToLower(entry)); slices.Contains(words, strings.ToLower(host)) {
+				address, _ := netip.ParseAddr(words[0])
+				return address, nil
+			}
+		}
+	}
+	return netip.Addr{}, err
+}
+
+// changesWiring reports whether anything changes that the traffic may notice.
+func changesWiring(c *objects.Change) bool {
+	for name, value := range c.Plan.Values {
+		if !slices.Contains(harmless, name) && !settings.IsSame(value, c.State.Values[name]) {
+			return true
+		}
+	}
+	return false
+}
+
+// portsOf are the interfaces that one takes for itself alone.
+func portsOf(d settings.Document) []string {
+	var ports []string
+	for _, group := range []string{"bridge", "bond", "ovs_bridge", "ovs_bond"} {
+		fields := settings.Fields(d.Values[group])
+		ports = slices.Concat(ports, settings.ItemsOf(fields["ports"]), settings.ItemsOf(fields["slaves"]))
+	}
+	return ports
+}

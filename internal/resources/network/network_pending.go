@@ -1,0 +1,157 @@
+package network
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+// pendingChange is a change of /etc/network/interfaces that is written and not applied.
+//
+// PVE reports these as a unified diff with three lines of context, so that a hunk need not
+// name the interface whose lines it changes.
+type pendingChange struct {
+	// owners is the interface that changes, or all that it may be where the diff does not tell.
+	owners []string
+	// lines are those that are added or removed.
+	lines []string
+}
+
+// pendingChanges attributes the changes that wait on a node to its interfaces.
+func pendingChanges(network proxmox.NetworkConfig) []pendingChange {
+	var changes []pendingChange
+	for _, text := range strings.Split(network.Waiting, "\n@@ ")[1:] {
+		position, body, _ := strings.Cut(text, "\n")
+		hunk := slices.DeleteFunc(strings.Split(body, "\n"), func(line string) bool { return line == "" || line[0] == '\\' })
+		edits := editsByInterface(hunk)
+		for _, name := range slices.Sorted(maps.Keys(edits)) {
+			change := pendingChange{owners: []string{name}, lines: edits[name]}
+			if name == "" && strings.HasPrefix(position, "-1,") && !slices.ContainsFunc(change.lines, isNoComment) {
+				continue // PVE's header, which its first write adds to the installer's file.
+			}
+			if name == "" {
+				change.owners = ownersOfUnnamed(network, hunk)
+			}
+			changes = append(changes, change)
+		}
+	}
+	return changes
+}
+
+// isPending reports whether a change of an interface waits, or may be waiting.
+func isPending(changes []pendingChange, name string) bool {
+	return slices.ContainsFunc(changes, func(change pendingChange) bool { return slices.Contains(change.owners, name) })
+}
+
+func isNoComment(line string) bool { return !strings.HasPrefix(line, "#") }
+
+// stanzaName is the interface whose stanza a line of a hunk begins; "" for other lines.
+func stanzaName(line string) string {
+	words := strings.Fields(line[1:])
+	if len(words) > 1 && (words[0] == "iface" || words[0] == "auto") {
+		return words[1]
+	}
+	return ""
+}
+
+// editsByInterface are the changed lines of a hunk by the interface that they are of, "" before
+// the first that it names. Lines that are only indented or ordered otherwise are left out.
+func editsByInterface(hunk []string) map[string][]string {
+	type edit struct{ name, line string }
+	balance := map[edit]int{}
+	var inOld, inNew string
+	for _, line := range hunk {
+		if name := stanzaName(line); name != "" && line[0] != '+' {
+			inOld = name
+		}
+		if name := stanzaName(line); name != "" && line[0] != '-' {
+			inNew = name
+		}
+		switch text := strings.Join(strings.Fields(line[1:]), " "); {
+		case text == "":
+		case line[0] == '+':
+			balance[edit{inNew, text}]++
+		case line[0] == '-':
+			balance[edit{inOld, text}]--
+		}
+	}
+	edits := map[string][]string{}
+	for each, count := range balance {
+		if count != 0 {
+			edits[each.name] = append(edits[each.name], each.line)
+		}
+	}
+	return edits
+}
+
+// diffContext is how many unchanged lines end a hunk, unless the file ends before.
+const diffContext = 3
+
+// ownersOfUnnamed finds the interface whose stanza a hunk begins in. It has the options that the
+// hunk shows, and stands before the next one that the hunk names, or last in the file.
+func ownersOfUnnamed(network proxmox.NetworkConfig, hunk []string) []string {
+	after := slices.DeleteFunc(slices.Clone(hunk), func(line string) bool { return line[0] == '-' })
+	var before []proxmox.Object
+	if at := slices.IndexFunc(after, func(line string) bool { return stanzaName(line) != "" }); at >= 0 {
+		next := network.Interface(stanzaName(after[at]))
+		if strings.HasPrefix(after[at][1:], "iface "+next["iface"]+" inet6") && strings.Contains(next["families"], "\n") {
+			return []string{next["iface"]} // Its second stanza follows.
+		}
+		after = after[:at]
+		before = slices.DeleteFunc(slices.Clone(network.Interfaces), func(each proxmox.Object) bool { return priority(each) >= priority(next) })
+	} else if slices.ContainsFunc(hunk[max(len(hunk)-diffContext, 0):], func(line string) bool { return line[0] != ' ' }) {
+		before = network.Interfaces
+	}
+	var all, matching []string
+	for _, each := range network.Interfaces {
+		all = append(all, each["iface"])
+		if !slices.ContainsFunc(after, func(line string) bool { return contradicts(each, line[1:]) }) {
+			matching = append(matching, each["iface"])
+		}
+	}
+	if len(before) > 0 {
+		last := slices.MaxFunc(before, func(a, b proxmox.Object) int { return priority(a) - priority(b) })
+		if slices.Contains(matching, last["iface"]) {
+			return []string{last["iface"]}
+		}
+	}
+	if len(matching) == 0 {
+		return all
+	}
+	return matching
+}
+
+// priority is an interface's place in the file.
+func priority(each proxmox.Object) int {
+	place, _ := strconv.Atoi(each["priority"])
+	return place
+}
+
+// optionKeys are the keys under which the API reports the options of the file that tell
+// interfaces apart.
+var optionKeys = map[string][]string{
+	"address": {"cidr", "cidr6"}, "gateway": {"gateway", "gateway6"}, "mtu": {"mtu"}, "ovs_mtu": {"mtu"},
+	"bridge-ports": {"bridge_ports"}, "bridge-stp": {"bridge_stp"}, "bridge-fd": {"bridge_fd"}, "bridge-vids": {"bridge_vids"},
+	"bond-slaves": {"slaves"}, "bond-mode": {"bond_mode"}, "bond-miimon": {"bond_miimon"}, "bond-primary": {"bond-primary"},
+	"vlan-id": {"vlan-id"}, "vlan-raw-device": {"vlan-raw-device"},
+	"ovs_type": {"ovs_type"}, "ovs_bridge": {"ovs_bridge"}, "ovs_ports": {"ovs_ports"}, "ovs_bonds": {"ovs_bonds"},
+}
+
+// contradicts reports whether a line of the file cannot be one of an interface.
+func contradicts(each proxmox.Object, line string) bool {
+	if comment, is := strings.CutPrefix(line, "#"); is {
+		return !slices.Contains(strings.Split(each["comments"], "\n"), strings.TrimRight(comment, " \t\r"))
+	}
+	words := strings.Fields(line)
+	if len(words) < 2 || optionKeys[words[0]] == nil {
+		return false
+	}
+	values := slices.DeleteFunc(words[1:], func(value string) bool { return value == "none" })
+	slices.Sort(values)
+	return !slices.ContainsFunc(optionKeys[words[0]], func(key string) bool {
+		return slices.Equal(values, slices.Sorted(strings.FieldsSeq(each[key])))
+	})
+}

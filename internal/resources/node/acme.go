@@ -1,0 +1,158 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"maps"
+	"net/url"
+	"regexp"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/rows"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+var acmeAccount = objects.Kind{
+	Name: "acme_account", Noun: "ACME account", ID: "{name}",
+	Doc: "Manages an account at an ACME certificate authority, such as Let's Encrypt.\n\nDestroying it deactivates the account at the authority. " +
+		"Only `root@pam`, logged in with its password, can manage accounts; an API token cannot.",
+	List: "/cluster/acme/account", Item: "/cluster/acme/account/{name}", Lookup: objects.ItemAlways,
+	Decode: seeAccount, Reconcile: reconcileAccount, Encode: sendAccount, Deletion: objects.Deletion{Warn: warnOfDeactivation},
+	Check: checkAccount, Tasks: []string{"acmeregister", "acmeupdate", "acmedeactivate"},
+	Settings: settings.Group{Settings: []settings.Setting{
+		{
+			Name: "name", Key: "name", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{Validators: []validator.String{configID}},
+			Doc: "The account's name. Nodes use the account named `default` unless they are given another.",
+		},
+		{
+			Name: "contacts", Key: "contact", Place: settings.Whole{}, Source: settings.Required,
+			Form: settings.TextSet{Spelling: addressList.As(settings.OneLine, rows.MailAddress), Validators: []validator.Set{setvalidator.SizeAtLeast(1)}},
+			Doc:  "The contact email addresses. Let's Encrypt does not return them, so the state keeps what was last sent.",
+		},
+		{
+			Name: "directory", Key: "directory", Place: settings.Whole{}, Fixed: true, Form: acmeURL, Absent: types.StringValue("https://acme-v02.api.letsencrypt.org/directory"),
+			Doc: "The URL of the authority's directory. Defaults to that of Let's Encrypt.",
+		},
+		{
+			Name: "terms_of_service", Key: "tos_url", Place: settings.Whole{}, Kept: true, Form: acmeURL,
+			Doc: "The URL of the authority's terms, if it has any: setting it accepts them. It is sent at creation only, and a later change leaves the account as it is.",
+		},
+		{Name: "eab_kid_wo", Key: "eab-kid", Place: settings.Whole{}, Source: settings.Secret, Form: settings.Text{}, Doc: "The key id for external account binding (EAB), which links the account to an existing one at the authority. Write-only."},
+		{Name: "eab_hmac_key_wo", Key: "eab-hmac-key", Place: settings.Whole{}, Source: settings.Secret, Form: settings.Text{}, Doc: "The HMAC key for external account binding. Write-only."},
+	}},
+}
+
+// configID is what PVE takes as a name in its configuration.
+var configID = stringvalidator.RegexMatches(regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9_-]+$`), "must consist of letters, digits, hyphens and underscores, and begin with a letter")
+
+// addressList is how PVE takes mail addresses, and how an authority gives them back.
+var addressList = settings.Separated(",", ", ;\n")
+
+// seeAccount finds what the authority says of the account.
+func seeAccount(account proxmox.Object) {
+	var told struct {
+		Contact []string `json:"contact"`
+	}
+	if json.Unmarshal([]byte(account["account"]), &told) == nil && len(told.Contact) > 0 {
+		account["contact"] = strings.ReplaceAll(strings.Join(told.Contact, ","), "mailto:", "")
+	}
+	account["tos_url"] = account["tos"]
+}
+
+var acmeURL = rows.Formatted(settings.OneLine|settings.ASCII|settings.NotEmpty, settings.Matching(`https?://\S+`, "an http or https URL"))
+
+// reconcileAccount keeps the contacts where the authority returns none, and the terms, which
+// count at creation only.
+func reconcileAccount(known settings.Document, found proxmox.Object) {
+	found["contact"] = cmp.Or(found["contact"], addressList.Join(known.List("contacts")))
+	found["tos_url"] = cmp.Or(known.Text("terms_of_service"), found["tos_url"])
+}
+
+// sendAccount leaves of an update what PVE takes there: the contacts.
+func sendAccount(_ context.Context, _ *proxmox.Client, params url.Values) error {
+	if !params.Has("name") {
+		maps.DeleteFunc(params, func(key string, _ []string) bool { return key != "contact" })
+	}
+	return nil
+}
+
+// warnOfDeactivation warns of a replacement, which does not look as final as it is.
+func warnOfDeactivation(_ context.Context, c *objects.Change) {
+	if c.Plan.Exists() {
+		c.Diags.AddWarning("Replacing an ACME account deactivates it for good",
+			"The authority deactivates the account "+c.State.Text("name")+", and a new one is registered. A key for external account binding is often valid for one registration only.")
+	}
+}
+
+func checkAccount(_ context.Context, c *objects.Change) {
+	if !c.State.Exists() && settings.IsNull(c.Config.Values["eab_kid_wo"]) != settings.IsNull(c.Config.Values["eab_hmac_key_wo"]) {
+		c.Diags.AddError("Incomplete external account binding", "Set both eab_kid_wo and eab_hmac_key_wo, or neither.")
+	}
+	if c.Plan.Exists() && rows.IsEmptySet(c.Plan.Values["contacts"]) {
+		c.Diags.AddError("Missing contact of the ACME account", "Put at least one email address into contacts.")
+	}
+	if !c.Client.IsRoot() {
+		c.Diags.AddError("Cannot manage an ACME account: only root@pam can, logged in with its password",
+			"Proxmox VE rejects every API token here, even one of root. Use a provider alias with username = \"root@pam\" and password for this resource, "+
+				"or create the account with `pvenode acme account register` on a node. Certificates and plugins do not need root.")
+	}
+}
+
+var acmePlugin = objects.Kind{
+	Name: "acme_plugin", Noun: "ACME plugin", ID: "{name}",
+	Doc: "Manages an ACME challenge plugin, which validates domains by a DNS record (`dns`) or by a web server on the node (`standalone`).\n\n" +
+		"A plugin named `standalone` always exists.",
+	List: "/cluster/acme/plugins", Item: "/cluster/acme/plugins/{id}", HasDigest: true, Types: []string{"dns", "standalone"},
+	Decode:      func(plugin proxmox.Object) { plugin["id"] = cmp.Or(plugin["plugin"], plugin["id"]) },
+	HideInQuery: func(plugin proxmox.Object) bool { return plugin["plugin"] == "standalone" },
+	Encode:      sendPlugin,
+	Settings: settings.Group{
+		Settings: []settings.Setting{
+			{Name: "name", Key: "id", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{Validators: []validator.String{configID}}, Doc: "The plugin's name."},
+			{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether the plugin is enabled."},
+			{Name: "nodes", Key: "nodes", Place: settings.Whole{}, Form: settings.TextSet{Spelling: addressList.As(settings.OneLine, pluginNode)}, Doc: "The nodes that use the plugin. Defaults to all nodes."},
+		},
+		Groups: []*settings.Group{
+			{
+				Name: "dns", Doc: "Validates a domain by a DNS record (DNS-01 challenge).",
+				Settings: []settings.Setting{
+					{
+						Name: "api", Key: "api", Place: settings.Whole{}, Source: settings.Required,
+						Form: rows.Formatted(settings.OneLine, settings.Matching(`[a-z0-9_]+`, `the name of a DNS API of acme.sh, such as "cf"`)),
+						Doc:  "The DNS provider's API, by its name in acme.sh: `cf` for Cloudflare, `aws`, `hetzner` …",
+					},
+					{
+						Name: "data_wo", Key: "data", Place: settings.Whole{}, Source: settings.Secret, Form: settings.Text{},
+						Doc: "The credentials for the DNS API, one `KEY=value` in each line, such as `CF_Token=…`. Write-only: it is not stored in the state or the plan. It is sent with a new plugin and when `data_wo_version` changes. " +
+							"Proxmox VE shows it to everyone with `Sys.Modify` on `/`.",
+					},
+					{Name: "data_wo_version", Source: settings.Local, Form: settings.Integer{}, Doc: "Change it to send `data_wo` again."},
+					{
+						Name: "validation_delay_seconds", Key: "validation-delay", Place: settings.Whole{}, Form: settings.Integer{Most: 172800}, Absent: types.Int64Value(30),
+						Doc: "How long to wait for the DNS record to propagate before validation.",
+					},
+				},
+			},
+			{Name: "standalone", Doc: "Validates a domain by a web server on port 80 of the node (HTTP-01 challenge).", Presence: true, Settings: []settings.Setting{}},
+		},
+	},
+}
+
+var pluginNode = settings.Matching(`[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?`, "a set of names of nodes")
+
+// sendPlugin writes the secrets as PVE keeps them.
+func sendPlugin(_ context.Context, _ *proxmox.Client, params url.Values) error {
+	if params.Has("data") {
+		params.Set("data", base64.StdEncoding.EncodeToString([]byte(params.Get("data"))))
+	}
+	return nil
+}

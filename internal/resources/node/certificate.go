@@ -1,0 +1,317 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/rows"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/textfile"
+	"terraform-provider-proxmox/internal/tfbase/validators"
+)
+
+var certificate = objects.Kind{
+	Name: "certificate", Noun: "certificate of node", ID: "{node}",
+	Doc: "Manages the TLS certificate of a node's web interface and API, either uploaded or ordered by ACME.\n\n" +
+		"Destroying it returns the node to the certificate that the cluster's CA has signed. Each change restarts the node's API. " +
+		"If this node is the provider's endpoint, the provider has to trust the new certificate, and after a destroy the cluster's again: " +
+		"`ca_file` and `ca_pem` replace the system's authorities, and `tls_fingerprint` pins certificates. The plan warns if these settings would reject the next certificate.",
+	List: certificatesPath, Item: certificatesPath, Scopes: map[string]string{"node": "node"}, Types: []string{"uploaded", "acme"},
+	Calls: &objects.Calls{Read: readCertificates, Write: writeCertificate, Delete: deleteCertificate}, Check: checkCertificate, Tasks: []string{"acmenewcert"},
+	Reconcile: reconcileCertificate, Deletion: objects.Deletion{Warn: warnOfFallback},
+	Settings: settings.Group{
+		Settings: []settings.Setting{
+			rows.NodeSetting,
+			{
+				Name: "fingerprint", Key: "fingerprint", Place: settings.Whole{}, Source: settings.Reported, Form: settings.Text{},
+				Doc: "The certificate's SHA-256 fingerprint, in the format of the provider's `tls_fingerprint`.",
+			},
+		},
+		Groups: []*settings.Group{
+			{
+				Name: "uploaded", Doc: "A certificate of your own to upload.",
+				Settings: []settings.Setting{
+					{Name: "certificate", Source: settings.Local, Form: settings.Text{Validators: []validator.String{certificateAlone}}, Doc: "The certificate in PEM, with the chain that leads to its authority and without its key. Required."},
+					{
+						Name: "private_key_wo", Key: "key", Place: settings.Whole{}, Source: settings.Secret, Form: settings.Text{Validators: []validator.String{validators.PrivateKey()}},
+						Doc: "Its private key in PEM, without a passphrase, write-only: it is not stored in the state or the plan. It is sent with a new resource and when `private_key_wo_version` changes.",
+					},
+					{Name: "private_key_wo_version", Source: settings.Local, Form: settings.Integer{}, Doc: "Change it to send `private_key_wo` again, such as with a certificate that has a new key."},
+				},
+			},
+			{
+				Name: "acme", Doc: "A certificate that the node orders by ACME, and renews automatically before it expires.",
+				Settings: []settings.Setting{
+					{
+						Name: "account", Key: "account", Place: settings.Whole{}, Form: settings.Text{Formats: []settings.Format{rows.ConfigName}}, Absent: types.StringValue("default"),
+						Doc: "The ACME account that orders it.",
+					},
+					{
+						Name: "domains", Key: "domains", Place: settings.Whole{}, Source: settings.Required, Form: settings.Items{Of: &certificateDomain, Validators: rows.AtLeastOne},
+						Doc: "The certificate's domains, six at most.",
+					},
+				},
+			},
+		},
+		Arrange: arrangeCertificate,
+	},
+}
+
+var certificateAlone = validators.NoPrivateKey("Give the certificates alone here, since this attribute is shown in plans and stored in the state. " +
+	"A file with both can be given as private_key_wo.")
+
+var certificateDomain = settings.Group{Settings: []settings.Setting{
+	rows.Checked(settings.Setting{
+		Name: "domain", Place: settings.Prop{Name: "domain", Bare: true}, Source: settings.Required, Form: settings.Text{Fold: strings.ToLower, Validators: []validator.String{rows.NotBlank}},
+		Doc: "The domain. Proxmox VE cannot order wildcard certificates.",
+	}, settings.Matching(`[a-zA-Z0-9][\w-]*(\.[a-zA-Z0-9][\w-]*)+`, "a domain with a dot, in ASCII and without a wildcard")),
+	rows.Checked(rows.Optional("plugin", "plugin", "The `proxmox_acme_plugin` that validates the domain. Defaults to a web server on port 80 of the node."), rows.ConfigName),
+	rows.Checked(rows.Optional("alias", "alias", "An alias domain, in whose DNS the challenge is answered."), settings.Matching(`\w[\w-]*(\.\w[\w-]*)+`, "a domain with a dot, in ASCII")),
+}}
+
+const (
+	certificatesPath = "/nodes/{node}/certificates/info"
+	customPath       = "/nodes/{node}/certificates/custom"
+	orderPath        = "/nodes/{node}/certificates/acme/certificate"
+	nodeConfigPath   = "/nodes/{node}/config"
+	customFile       = "pveproxy-ssl.pem"
+	mostDomains      = 6
+)
+
+// arrangeCertificate plans the fingerprint: that of the configured certificate, or one that
+// only the authority can tell.
+func arrangeCertificate(config, planned, held map[string]attr.Value) {
+	uploaded := settings.Fields(planned["uploaded"])["certificate"]
+	switch {
+	case settings.IsKnown(uploaded):
+		planned["fingerprint"] = types.StringValue(fingerprintOf(settings.TextOf(uploaded)))
+	case !settings.IsNull(config["uploaded"]), !settings.IsSame(planned["acme"], held["acme"]):
+		planned["fingerprint"] = types.StringUnknown()
+	}
+}
+
+// canonicalChain is a chain as PVE reads it, however it was saved; "" for what the plan rejects.
+func canonicalChain(content string) string {
+	chain, _ := textfile.Certificates(content)
+	return chain
+}
+
+// fingerprintOf is that of the first certificate in a chain, "" where there is none.
+func fingerprintOf(chain string) string {
+	block, _ := pem.Decode([]byte(canonicalChain(chain)))
+	if block == nil {
+		return ""
+	}
+	return strings.ReplaceAll(fmt.Sprintf("% X", sha256.Sum256(block.Bytes)), " ", ":")
+}
+
+// checkCertificate refuses what is none, and warns of one that the provider will not take
+// from the node that it asks.
+func checkCertificate(ctx context.Context, c *objects.Change) {
+	domains, _ := settings.Fields(c.Plan.Values["acme"])["domains"].(types.Set)
+	if len(domains.Elements()) > mostDomains {
+		c.Diags.AddAttributeError(path.Root("acme").AtName("domains"), "Too many domains for an ACME certificate", fmt.Sprintf("Proxmox VE accepts at most %d.", mostDomains))
+	}
+	warnOfOrder(ctx, c)
+	uploaded := settings.Fields(c.Plan.Values["uploaded"])
+	if uploaded == nil || uploaded["certificate"] != nil && uploaded["certificate"].IsUnknown() {
+		return
+	}
+	at := path.Root("uploaded").AtName("certificate")
+	chain, err := textfile.Certificates(settings.TextOf(uploaded["certificate"]))
+	if err != nil {
+		c.Diags.AddAttributeError(at, "Not a certificate", "uploaded.certificate "+err.Error()+".")
+		return
+	}
+	block, _ := pem.Decode([]byte(chain))
+	if _, err := x509.ParseCertificate(block.Bytes); err != nil {
+		c.Diags.AddAttributeError(at, "Not a certificate", "The first block of its PEM cannot be read: "+err.Error()+".")
+		return
+	}
+	warnOfUntrusted(ctx, c, c.Plan.Text("node"), "this certificate", chain)
+}
+
+func readCertificates(ctx context.Context, client *proxmox.Client, names map[string]string, _ bool) ([]proxmox.Object, error) {
+	return objects.OfNodes(ctx, client, names, func(node string) ([]proxmox.Object, error) {
+		at := map[string]string{"node": node}
+		files, err := client.Objects.Read(ctx, certificatesPath, at, nil)
+		i := slices.IndexFunc(files, func(file proxmox.Object) bool { return file["filename"] == customFile })
+		if err != nil || i < 0 {
+			return nil, err
+		}
+		config, err := client.Objects.Read(ctx, nodeConfigPath, at, nil)
+		if err != nil && !apierrors.IsPermission(err) {
+			return nil, err // Who may not read it has certificates uploaded.
+		}
+		found := proxmox.Object{"type": "uploaded", "fingerprint": files[i]["fingerprint"]}
+		if len(config) == 1 {
+			names := strings.Fields(strings.ToLower(files[i]["san"]))
+			found["account"], found["domains"] = ordered(config[0], names)
+			if len(orderedDomains(config[0])) > 0 {
+				found[hasDomains] = "1"
+			}
+			if len(names) > 0 && len(strings.Fields(found["domains"])) >= len(names) {
+				found["type"] = "acme"
+			}
+		}
+		return []proxmox.Object{found}, nil
+	})
+}
+
+// hasDomains is set in what is found of a node that has ACME domains.
+const hasDomains = "has-domains"
+
+// reconcileCertificate keeps the type of a known certificate. PVE does not record where one came
+// from, so an import takes it for ordered if the node has all its names as ACME domains. But
+// domains may be left over beside an uploaded one, and an order for new domains may have failed.
+func reconcileCertificate(known settings.Document, found proxmox.Object) {
+	switch {
+	case !settings.IsNull(known.Values["uploaded"]) && known.Text("fingerprint") == found["fingerprint"]:
+		found["type"] = "uploaded"
+	case !settings.IsNull(known.Values["acme"]) && found[hasDomains] != "":
+		found["type"] = "acme"
+	}
+}
+
+// domainKeys are the keys of a node's configuration that have something to do with ACME.
+func domainKeys(config proxmox.Object) []string {
+	var keys []string
+	for key, value := range config {
+		if strings.HasPrefix(key, "acme") && value != "" {
+			keys = append(keys, key)
+		}
+	}
+	slices.Sort(keys)
+	return keys
+}
+
+// orderedDomains are the domains of a node's configuration, each as a property string.
+func orderedDomains(config proxmox.Object) []string {
+	var lines []string
+	for _, key := range domainKeys(config) {
+		if key != "acme" {
+			lines = append(lines, config[key])
+		}
+	}
+	plain, _ := settings.Prop{Name: "domains"}.Get(config["acme"])
+	return append(lines, strings.FieldsFunc(plain, func(r rune) bool { return r == ';' })...)
+}
+
+// ordered is what a node orders its certificate with. Domains that the certificate has not
+// got are yet to be ordered.
+func ordered(config proxmox.Object, has []string) (account, domains string) {
+	account, _ = settings.Prop{Name: "account"}.Get(config["acme"])
+	lines := slices.DeleteFunc(orderedDomains(config), func(line string) bool {
+		domain, _ := settings.Prop{Name: "domain", Bare: true}.Get(line)
+		return !slices.Contains(has, strings.ToLower(domain))
+	})
+	return account, strings.Join(lines, "\n")
+}
+
+func writeCertificate(ctx context.Context, client *proxmox.Client, plan settings.Document, found proxmox.Object, params url.Values) error {
+	names := map[string]string{"node": plan.Text("node")}
+	force := "0"
+	if found != nil {
+		force = "1"
+	}
+	if acme := settings.Fields(plan.Values["acme"]); acme != nil {
+		if err := writeDomains(ctx, client, names, acme); err != nil {
+			return err
+		}
+		if found != nil && !params.Has("domains") && cmp.Or(found["account"], "default") == cmp.Or(settings.TextOf(acme["account"]), "default") {
+			return nil // The certificate is as it should be, and authorities limit orders.
+		}
+		_, err := client.Objects.Change(ctx, http.MethodPost, orderPath, names, url.Values{"force": {force}})
+		return err
+	}
+	chain := canonicalChain(settings.TextOf(settings.Fields(plan.Values["uploaded"])["certificate"]))
+	upload := url.Values{"certificates": {chain}, "force": {force}, "restart": {"1"}}
+	if params.Has("key") {
+		key, err := textfile.PrivateKey(params.Get("key"))
+		if err != nil {
+			return fmt.Errorf("private_key_wo %w", err)
+		}
+		upload.Set("key", key)
+	}
+	_, err := client.Objects.Change(ctx, http.MethodPost, customPath, names, upload)
+	if !apierrors.IsLostAnswer(err) {
+		return err
+	}
+	now, lookErr := readCertificates(ctx, client, names, false)
+	if lookErr == nil && len(now) == 1 && now[0]["fingerprint"] == fingerprintOf(chain) {
+		return nil
+	}
+	return errors.Join(err, lookErr)
+}
+
+// writeDomains writes down what the node is to order.
+func writeDomains(ctx context.Context, client *proxmox.Client, names map[string]string, acme map[string]attr.Value) error {
+	wanted := map[string]string{"acme": "account=" + cmp.Or(settings.TextOf(acme["account"]), "default")}
+	for i, line := range strings.Split(settings.Items{Of: &certificateDomain}.Print(acme["domains"]), "\n") {
+		wanted["acmedomain"+strconv.Itoa(i)] = line
+	}
+	return changeDomains(ctx, client, names, wanted)
+}
+
+// changeDomains makes what a node's configuration says of ACME what is wanted, and looks
+// whether it is.
+func changeDomains(ctx context.Context, client *proxmox.Client, names, wanted map[string]string) error {
+	return client.Retry(ctx, func() (again bool, err error) {
+		found, err := client.Objects.Read(ctx, nodeConfigPath, names, nil)
+		if err != nil || len(found) != 1 {
+			return false, err
+		}
+		params := url.Values{}
+		for key, value := range wanted {
+			if found[0][key] != value {
+				params.Set(key, value)
+			}
+		}
+		gone := slices.DeleteFunc(domainKeys(found[0]), func(key string) bool { return wanted[key] != "" })
+		if len(params)+len(gone) == 0 {
+			return false, nil
+		}
+		if len(gone) > 0 {
+			params.Set("delete", strings.Join(gone, ","))
+		}
+		if digest := found[0]["digest"]; digest != "" {
+			params.Set("digest", digest)
+		}
+		_, err = client.Objects.Change(ctx, http.MethodPut, nodeConfigPath, names, params)
+		return apierrors.IsLostAnswer(err) || apierrors.IsDigestMismatch(err), err
+	})
+}
+
+// deleteCertificate deletes the certificate first: one without domains would be taken for
+// one that was uploaded.
+func deleteCertificate(ctx context.Context, client *proxmox.Client, state settings.Document) error {
+	names := map[string]string{"node": state.Text("node")}
+	err := client.Objects.Delete(ctx, customPath, names, url.Values{"restart": {"1"}})
+	if apierrors.IsLostAnswer(err) {
+		if left, lookErr := readCertificates(ctx, client, names, false); lookErr == nil && len(left) == 0 {
+			err = nil
+		}
+	}
+	if err != nil || settings.IsNull(state.Values["acme"]) {
+		return err
+	}
+	return changeDomains(ctx, client, names, nil)
+}

@@ -1,0 +1,19 @@
+package node_test
+
+import (
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/objecttest"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/resources/node"
+)
+
+func TestMain(m *testing.M) { acctest.Main(m) }
+
+type o = protocol.Object
+
+func TestCourses(t *testing.T) {
+	t.Parallel()
+	objecttest.Run(t, node.Kinds())
+}

@@ -1,0 +1,146 @@
+package node
+
+import (
+	"context"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/listvalidator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/rows"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/validators"
+)
+
+var nodeSettings = objects.Kind{
+	Name: "node_settings", Noun: "settings of node", ID: "{node}",
+	Doc: "Manages the DNS settings, time zone, `/etc/hosts` entries and options of a node.\n\nOnly the configured settings are read and changed. " +
+		"Removing one resets it to the default of Proxmox VE; DNS settings and the time zone have no default, and stay as they are.",
+	Sections: []objects.Section{
+		{Path: "/nodes/{node}/dns", Keys: []string{"search", "dns"}, Always: []string{"search", "dns"}},
+		{Path: "/nodes/{node}/time", Keys: []string{"timezone"}},
+		{Path: "/nodes/{node}/hosts", Method: http.MethodPost, Keys: []string{"data"}, Always: []string{"data"}},
+		{Path: "/nodes/{node}/config", Keys: []string{"description", "wakeonlan", "startall-onboot-delay", "ballooning-target"}},
+	},
+	Scopes: map[string]string{"node": "node"}, Decode: seenNode, Encode: sendNode,
+	Settings: settings.Group{
+		Settings: []settings.Setting{
+			{
+				Name: "node", Key: "node", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
+				Form: settings.Text{Validators: []validator.String{validators.NodeName()}}, Doc: "The node's name.",
+			},
+			{
+				Name: "timezone", Key: "timezone", Place: settings.Whole{}, Kept: true, Doc: "The time zone, such as `Europe/Berlin`.",
+				Form: rows.Formatted(settings.OneLine|settings.NotEmpty, settings.TimeZone),
+			},
+			{
+				Name: "hosts", Key: "data", Place: ownHosts{}, Form: settings.TextSet{Spelling: hostLines, Validators: []validator.Set{setvalidator.ValueStringsAre(hostLine)}},
+				Doc: "Lines for `/etc/hosts`, each an address and its names: `192.0.2.10 nas.example.com nas`. They are written between two marker comments, and other lines are left alone.",
+			},
+		},
+		Groups: []*settings.Group{
+			{Name: "dns", Doc: "The node's DNS settings.", Settings: []settings.Setting{
+				{
+					Name: "servers", Key: "dns", Place: settings.Whole{}, Kept: true, Doc: "The name servers' addresses, three at most, in their order.",
+					Form: settings.TextList{Spelling: settings.BlankList, Validators: []validator.List{listvalidator.SizeBetween(1, 3), listvalidator.UniqueValues(), listvalidator.ValueStringsAre(validators.IP())}},
+				},
+				{Name: "search_domain", Key: "search", Place: settings.Whole{}, Kept: true, Form: settings.Text{Validators: []validator.String{validators.DNSName()}}, Doc: "The DNS search domain."},
+			}},
+			{Name: "options", Doc: "The node's options (System > Options).", Settings: []settings.Setting{
+				{Name: "description", Key: "description", Place: settings.Whole{}, Form: rows.Formatted(settings.NotZero, settings.AtMost(64<<10)), Doc: "The node's notes."},
+				{
+					Name: "wake_on_lan_mac", Key: "wakeonlan", Place: settings.Prop{Name: "mac", Bare: true, Alone: true}, Doc: "The MAC address for Wake-on-LAN.",
+					Form: settings.Text{Fold: strings.ToUpper, Validators: []validator.String{validators.MAC()}},
+				},
+				{
+					Name: "start_delay_seconds", Key: "startall-onboot-delay", Place: settings.Whole{}, Form: settings.Integer{Most: 300},
+					Doc: "The delay after the node boots before it starts guests. Defaults to `0`.",
+				},
+				{
+					Name: "ballooning_target_percent", Key: "ballooning-target", Place: settings.Whole{}, Form: settings.Integer{Most: 100},
+					Doc: "The memory usage of the node above which ballooning reclaims memory from VMs. Defaults to `80`.",
+				},
+			}},
+		},
+	},
+}
+
+// seenNode puts the name servers together, of which each has a key.
+func seenNode(answer proxmox.Object) {
+	answer["dns"] = strings.TrimSpace(answer["dns1"] + " " + answer["dns2"] + " " + answer["dns3"])
+}
+
+// sendNode gives each name server its key.
+func sendNode(_ context.Context, _ *proxmox.Client, params url.Values) error {
+	for i, server := range strings.Fields(params.Get("dns")) {
+		params.Set("dns"+strconv.Itoa(i+1), server)
+	}
+	params.Del("dns")
+	return nil
+}
+
+var (
+	hostLine = stringvalidator.RegexMatches(regexp.MustCompile(`^[0-9a-fA-F.:]+(\s+[A-Za-z0-9.-]+)+$`), `must be an address and its names, such as "192.0.2.10 nas.example.com nas"`)
+	// hostLines are lines of /etc/hosts.
+	hostLines = settings.ListSpelling{
+		Stored: settings.OneLine,
+		Formats: []settings.Format{settings.Accepting(func(line string) bool {
+			address, _, _ := strings.Cut(strings.Join(strings.Fields(line), " "), " ")
+			_, err := netip.ParseAddr(address)
+			return err == nil
+		}, "a set of lines that begin with an IP address")},
+		Split: func(text string) ([]string, error) {
+			return strings.FieldsFunc(text, func(r rune) bool { return r == '\n' }), nil
+		},
+		Join: func(lines []string) string { return strings.Join(lines, "\n") },
+		Fold: func(line string) string { return strings.Join(strings.Fields(line), " ") },
+	}
+)
+
+// ownHosts is the place in /etc/hosts that is this provider's, between two marks.
+type ownHosts struct{}
+
+const hostsBegin, hostsEnd = "# BEGIN terraform\n", "# END terraform\n"
+
+// cut parts the file; own is "" where there is no place yet, which is at the end then.
+func (ownHosts) cut(file string) (before, own, after string) {
+	end := strings.LastIndex(file, hostsEnd)
+	begin := strings.LastIndex(file[:max(end, 0)], hostsBegin)
+	if begin < 0 {
+		return file, "", ""
+	}
+	return file[:begin], file[begin+len(hostsBegin) : end], file[end+len(hostsEnd):]
+}
+
+// Get finds the lines in the file.
+func (p ownHosts) Get(file string) (string, bool) {
+	_, own, _ := p.cut(file)
+	return own, strings.TrimSpace(own) != ""
+}
+
+// Put changes them.
+func (p ownHosts) Put(file, lines string) (string, error) {
+	before, _, after := p.cut(file)
+	if before != "" && !strings.HasSuffix(before, "\n") {
+		before += "\n"
+	}
+	return before + hostsBegin + lines + "\n" + hostsEnd + after, nil
+}
+
+// Drop takes them out.
+func (p ownHosts) Drop(file string) (string, error) {
+	before, _, after := p.cut(file)
+	return before + after, nil
+}
+
+// Properties are none: it is text.
+func (ownHosts) Properties() []string { return nil }

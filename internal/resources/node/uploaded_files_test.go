@@ -1,0 +1,34 @@
+package node_test
+
+import (
+	"encoding/pem"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/objecttest"
+	"terraform-provider-proxmox/internal/textfile"
+)
+
+func TestCertificateFilesAsSaved(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	certificate, key := objecttest.Signed(t, "pve2.example.com")
+	config := func(certificate, key string) o {
+		return o{"node": "pve2", "uploaded": o{"certificate": certificate, "private_key_wo": key}}
+	}
+	object := lab.Manage(t, "proxmox_certificate")
+	encrypted := string(pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: []byte("sealed")}))
+	for says, refused := range map[string]o{
+		"uploaded.certificate: this is a private key": config(certificate+key, certificate+key),
+		"is encrypted with a passphrase":              config(certificate, encrypted),
+		"holds no private key":                        config(certificate, certificate),
+	} {
+		plan, diagnostics := object.Plan(t, refused)
+		if plan != nil || !diagnostics.Mention(says) || diagnostics.Mention(strings.Split(key, "\n")[1]) {
+			t.Errorf("want %q: %s", says, diagnostics)
+		}
+	}
+	objecttest.Settle(t, lab, object, config(textfile.BOM+certificate, textfile.BOM+key))
+	objecttest.Settle(t, lab, object, nil)
+	objecttest.Settle(t, lab, object, config(certificate, certificate+key))
+}

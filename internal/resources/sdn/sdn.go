@@ -1,0 +1,136 @@
+package sdn
+
+import (
+	"net"
+	"regexp"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/inuse"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/rows"
+	"terraform-provider-proxmox/internal/engine/settings"
+)
+
+const (
+	waits = "\n\nChanges stay pending until `proxmox_sdn_apply` applies them."
+
+	zonePath = inuse.ZonesPath + "/{zone}"
+)
+
+// The cluster's networks. PVE keeps changes back until it is told to apply them all.
+var (
+	sdnZone = objects.Kind{
+		Name: "sdn_zone", Noun: "SDN zone", ID: "{name}",
+		Doc:  "Manages an SDN zone of exactly one type: `simple`, `vlan`, `qinq`, `vxlan` or `evpn`." + waits,
+		List: inuse.ZonesPath, Item: zonePath, HasDigest: true,
+		Decode: seeZone, Encode: sendZone, UpdateApart: completeZoneUpdate, Check: checkZone, Inspect: inspectZone, Deletion: zoneDeletion,
+		Types: []string{"simple", "vlan", "qinq", "vxlan", "evpn"},
+		Settings: settings.Group{
+			Settings: []settings.Setting{
+				sdnName("zone", shortName, "The zone's name: two to eight letters and digits."),
+				{Name: "nodes", Key: "nodes", Place: settings.Whole{}, Form: rows.NodeNames, Doc: "The nodes on which it is available. Defaults to all nodes."},
+				{Name: "mtu", Key: "mtu", Place: settings.Whole{}, Form: settings.Integer{Least: 576, Most: 65520}, Doc: "The MTU in bytes."},
+				{
+					Name: "ipam", Key: "ipam", Place: settings.Whole{}, Kept: true, Form: settings.Text{Stored: settings.OneLine, Formats: []settings.Format{pluginName}, Validators: []validator.String{rows.NotBlank}},
+					Doc: "The IPAM that assigns addresses, or `none`. A new zone defaults to `pve`; removing the attribute keeps what the zone has. It cannot change while the zone has subnets.",
+				},
+				rows.Checked(rows.Text("dns", "dns", "The SDN DNS plugin in which host names are registered."), pluginName),
+				rows.Checked(rows.Text("dns_zone", "dnszone", "The DNS zone for the host names. It requires `dns`."), settings.Matching(rows.HostName, "a DNS name")),
+				rows.Checked(rows.Text("reverse_dns", "reversedns", "The SDN DNS plugin for reverse DNS records."), pluginName),
+			},
+			Groups: []*settings.Group{
+				{Name: "simple", Doc: "A simple zone: an isolated bridge on each node.", Settings: []settings.Setting{
+					{Name: "dhcp", Key: "dhcp", Place: settings.Whole{}, Form: settings.Choice("dnsmasq"), Doc: "`dnsmasq` assigns addresses to guests, from the IPAM of the zone."},
+				}},
+				{Name: "vlan", Doc: "A VLAN zone on an existing bridge.", Settings: []settings.Setting{rows.Required("bridge", "bridge", "The bridge, on each node.")}},
+				{Name: "qinq", Doc: "A QinQ zone: VLANs stacked in a service VLAN of a bridge.", Settings: []settings.Setting{
+					rows.Required("bridge", "bridge", "The bridge, on each node."),
+					{Name: "tag", Key: "tag", Place: settings.Whole{}, Source: settings.Required, Form: settings.Integer{Least: 1, Most: 4094}, Doc: "The outer VLAN."},
+					{Name: "protocol", Key: "vlan-protocol", Place: settings.Whole{}, Form: settings.Choice("802.1q", "802.1ad"), Absent: types.StringValue("802.1q"), Doc: "The outer VLAN's protocol."},
+				}},
+				{Name: "vxlan", Doc: "A VXLAN zone: layer 2 tunnels between nodes.", Settings: []settings.Setting{
+					{Name: "peers", Key: "peers", Place: settings.Whole{}, Source: settings.Required, Form: peerAddresses, Doc: "The nodes' addresses."},
+					{Name: "port", Key: "vxlan-port", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 65535}, Absent: types.Int64Value(4789), Doc: "The UDP port of the tunnels."},
+				}},
+				{Name: "evpn", Doc: "An EVPN zone: routed VXLAN networks between nodes.", Settings: []settings.Setting{
+					rows.Checked(rows.Required("controller", "controller", "The `proxmox_sdn_controller`."), settings.Matching(`[a-zA-Z][\w-]+`, "the name of an SDN controller")),
+					{Name: "vrf_vxlan", Key: "vrf-vxlan", Place: settings.Whole{}, Source: settings.Required, Form: settings.Integer{Least: 1, Most: 16777215}, Doc: "The VXLAN id of the routing between the zone's networks."},
+					{Name: "exit_nodes", Key: "exitnodes", Place: settings.Whole{}, Form: rows.NodeNames, Doc: "The exit nodes, which route traffic to external networks."},
+					rows.Checked(rows.Text("primary_exit_node", "exitnodes-primary", "The exit node that is preferred while it is available."), rows.NodeName),
+				}},
+			},
+		},
+	}
+	sdnController = objects.Kind{
+		Name: "sdn_controller", Noun: "SDN controller", ID: "{name}",
+		Doc:  "Manages an SDN controller of exactly one type: `evpn`, `bgp` or `isis`." + waits,
+		List: "/cluster/sdn/controllers", Item: "/cluster/sdn/controllers/{controller}", HasDigest: true, Deletion: controllerDeletion,
+		Types: []string{"evpn", "bgp", "isis"},
+		Settings: settings.Group{
+			Settings: []settings.Setting{sdnName("controller", controllerName, "The controller's name: 2 to 64 letters, digits, `-` and `_`.")},
+			Groups: []*settings.Group{
+				{Name: "evpn", Doc: "An EVPN controller, which exchanges the routes of EVPN zones. A cluster can have one such controller.", Settings: []settings.Setting{asn, peers}},
+				{Name: "bgp", Doc: "A BGP controller for one node.", Settings: []settings.Setting{
+					controllerNode, asn, peers,
+					{Name: "external", Key: "ebgp", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether the peers are in other autonomous systems (eBGP)."},
+				}},
+				{Name: "isis", Doc: "An IS-IS controller for one node.", Settings: []settings.Setting{
+					controllerNode, rows.Required("domain", "isis-domain", "The IS-IS domain."),
+					rows.Checked(rows.Required("network_entity", "isis-net", "The node's network entity title (NET), such as `47.0023.0000.0000.0001.00`."),
+						settings.Matching(`[0-9a-fA-F]{2}(\.[0-9a-fA-F]{4}){3,9}\.[0-9a-fA-F]{2}`, "a network entity title, such as 47.0023.0000.0000.0001.00")),
+					{Name: "interfaces", Key: "isis-ifaces", Place: settings.Whole{}, Source: settings.Required, Form: requiredSet(rows.InterfaceFormat), Doc: "The node's interfaces."},
+				}},
+			},
+		},
+	}
+	sdnVNet = objects.Kind{
+		Name: "sdn_vnet", Noun: "VNet", ID: "{name}",
+		Doc:  "Manages an SDN VNet, a network in a zone to which guests attach as to a bridge of that name." + waits,
+		List: vnetsPath, Item: vnetsPath + "/{vnet}", HasDigest: true,
+		Check: checkVNet, Deletion: vnetDeletion,
+		Settings: settings.Group{Settings: []settings.Setting{
+			sdnName("vnet", shortName, "The network's name: two to eight letters and digits. No node may have a bridge of that name."),
+			rows.Checked(rows.Required("zone", "zone", "The zone. It cannot change while the VNet has subnets."), sdnReference),
+			{
+				Name: "alias", Key: "alias", Place: settings.Whole{}, Doc: "A longer name, of at most 256 ASCII characters. Proxmox VE loses an alias with other letters.",
+				Form: settings.Text{Stored: settings.OneLine | settings.ASCII, Formats: []settings.Format{
+					settings.Matching(`[(-_a-z \t]{1,256}`, "at most 256 characters, and free of ! \" # $ % & ' ` { | } ~"),
+				}},
+			},
+			{Name: "tag", Key: "tag", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 16777215}, Doc: "The VLAN, or the VXLAN id. Required in `vlan`, `vxlan` and `evpn` zones; a `simple` zone has none."},
+			{Name: "vlan_aware", Key: "vlanaware", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether guests may use VLANs of their own in it."},
+			{Name: "isolate_ports", Key: "isolate-ports", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether guests on one node are kept from reaching each other."},
+		}},
+	}
+)
+
+var (
+	shortName      = stringvalidator.RegexMatches(regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9]{1,7}$`), "must be two to eight letters and digits, beginning with a letter")
+	controllerName = stringvalidator.RegexMatches(regexp.MustCompile(`^[a-zA-Z][\w-]{0,62}[a-zA-Z0-9]$`),
+		"must be 2 to 64 letters, digits, - and _, beginning with a letter and ending with a letter or a digit")
+	sdnReference   = settings.Matching(`[a-zA-Z][a-zA-Z0-9]{1,7}`, "a name of two to eight letters and digits")
+	pluginName     = settings.Matching(`[a-zA-Z][a-zA-Z0-9]+`, "at least two letters and digits, beginning with a letter")
+	controllerNode = rows.Checked(rows.Fixed("node", "node", "The node."), rows.NodeName)
+	peerAddresses  = requiredSet(settings.Accepting(func(text string) bool { return net.ParseIP(text) != nil }, "an IP address"))
+
+	asn   = settings.Setting{Name: "asn", Key: "asn", Place: settings.Whole{}, Source: settings.Required, Form: settings.Integer{Least: 1, Most: 4294967295}, Doc: "The autonomous system number (ASN)."}
+	peers = settings.Setting{Name: "peers", Key: "peers", Place: settings.Whole{}, Source: settings.Required, Form: peerAddresses, Doc: "The IP addresses of the peers."}
+)
+
+// requiredSet is a set that PVE rejects where it is empty.
+func requiredSet(format settings.Format) settings.TextSet {
+	set := rows.SetOf(settings.NameList, format)
+	set.Validators = []validator.Set{setvalidator.SizeAtLeast(1), setvalidator.ValueStringsAre(rows.NotBlank)}
+	return set
+}
+
+func sdnName(key string, form validator.String, doc string) settings.Setting {
+	return settings.Setting{
+		Name: "name", Key: key, Place: settings.Whole{}, Source: settings.Required, Fixed: true, Doc: doc,
+		Form: settings.Text{Validators: []validator.String{form}},
+	}
+}

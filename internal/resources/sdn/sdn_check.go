@@ -1,0 +1,300 @@
+package sdn
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/inuse"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+const (
+	// defaultIPAM is what the web interface preselects. The API has no default.
+	defaultIPAM = "pve"
+	// noIPAM stands for a zone that has none.
+	noIPAM = "none"
+)
+
+func seeZone(zone proxmox.Object) {
+	if zone["ipam"] == "" {
+		zone["ipam"] = noIPAM
+	}
+}
+
+// sendZone gives a new zone the default IPAM, and deletes the IPAM that is to be none.
+func sendZone(_ context.Context, _ *proxmox.Client, params url.Values) error {
+	switch isNew := params.Has("type"); {
+	case isNew && !params.Has("ipam"):
+		params.Set("ipam", defaultIPAM)
+	case params.Get("ipam") == noIPAM:
+		params.Del("ipam")
+		if !isNew {
+			params.Set("delete", strings.TrimPrefix(params.Get("delete")+",ipam", ","))
+		}
+	}
+	return nil
+}
+
+// completeZoneUpdate adds what an update has to bring along: PVE wants the DNS server in the
+// call that sets the DNS zone, and DHCP does nothing without an IPAM.
+func completeZoneUpdate(ctx context.Context, client *proxmox.Client, names map[string]string, params url.Values) error {
+	lacksDNS, lacksIPAM := params.Has("dnszone") && !params.Has("dns"), params.Has("dhcp") && !params.Has("ipam")
+	if !lacksDNS && !lacksIPAM {
+		return nil
+	}
+	zones, err := client.Objects.Read(ctx, zonePath, names, nil)
+	if err != nil || len(zones) != 1 {
+		return err
+	}
+	if lacksDNS {
+		params.Set("dns", zones[0]["dns"])
+	}
+	if lacksIPAM && zones[0]["ipam"] == "" {
+		params.Set("ipam", defaultIPAM)
+	}
+	return nil
+}
+
+func hasDHCP(zone settings.Document) bool {
+	return settings.IsKnown(settings.Fields(zone.Values["simple"])["dhcp"])
+}
+
+// inspectZone warns of a zone whose DHCP server gives out no addresses.
+func inspectZone(ctx context.Context, c *objects.Change) {
+	if zone, _ := c.Current(ctx); zone["dhcp"] != "" && zone["ipam"] == noIPAM {
+		c.Diags.AddWarning("An SDN zone has DHCP without an IPAM", "Guests in zone "+zone["zone"]+` get no addresses. Set ipam = "pve", or remove dhcp. `+
+			"Proxmox VE changes the IPAM only while the zone has no subnets.")
+	}
+}
+
+// checkZone refuses settings that do not go together, and warns of what the zone's users stand
+// in the way of.
+func checkZone(ctx context.Context, c *objects.Change) {
+	if !c.Plan.Exists() {
+		return
+	}
+	name := c.Plan.Text("name")
+	changes := func(attribute string) bool {
+		return !settings.IsSame(c.Plan.Values[attribute], c.State.Values[attribute])
+	}
+	if c.Plan.Text("dns_zone") != "" && settings.IsNull(c.Plan.Values["dns"]) && (changes("dns_zone") || c.Deletes) {
+		c.Diags.AddAttributeError(path.Root("dns_zone"), "Missing DNS server of an SDN zone", "Proxmox VE rejects dns_zone without dns. Set dns, or remove dns_zone.")
+	}
+	if hasDHCP(c.Plan) && c.Config.Text("ipam") == noIPAM {
+		c.Diags.AddAttributeError(path.Root("ipam"), "DHCP needs an IPAM", `Without one guests get no addresses. Set ipam = "pve", or remove dhcp.`)
+	}
+	if !c.State.Exists() || c.Deletes {
+		c.Client.View.Expect("SDN zone", name)
+		return
+	}
+	vnets, err := vnetsOf(ctx, c.Client, "", name)
+	explain.AddWarning(c.Diags, "check what uses SDN zone "+name, err)
+	if dropped := inuse.LeftOut(c); dropped != nil && len(vnets) > 0 {
+		use := inuse.AttachedTo(vnets...)
+		use.OnNode = dropped
+		use.Warn(ctx, c, "Removing an SDN zone from nodes where it is in use", "SDN zone "+name, "They lose their network on the nodes that are left out. Migrate them first.")
+	}
+	if !changesIPAM(ctx, c) {
+		return
+	}
+	var subnets []string
+	for _, vnet := range vnets {
+		found, err := subnetsOf(ctx, c.Client, vnet)
+		explain.AddWarning(c.Diags, "check what uses VNet "+vnet, err)
+		subnets = append(subnets, found...)
+	}
+	warnOfSubnets(c, subnets, "change the IPAM of zone "+name, "proxmox_sdn_zone.<name>.ipam")
+}
+
+// changesIPAM reports whether an update gives a zone another IPAM than it has.
+func changesIPAM(ctx context.Context, c *objects.Change) bool {
+	zone, _ := c.Current(ctx)
+	if wanted := c.Config.Text("ipam"); wanted != "" {
+		return wanted != zone["ipam"]
+	}
+	return hasDHCP(c.Plan) && !hasDHCP(c.State) && zone["ipam"] == noIPAM
+}
+
+// warnOfSubnets warns of an update that PVE refuses while there are subnets. The same run may
+// destroy them first.
+func warnOfSubnets(c *objects.Change, subnets []string, update, trigger string) {
+	if len(subnets) > 0 {
+		c.Diags.AddWarning("Changing a network that has subnets", fmt.Sprintf("Proxmox VE refuses to %s while it has subnets: %s. Destroy them first, or have this run replace them, "+
+			"with this in each proxmox_sdn_subnet:\n  lifecycle { replace_triggered_by = [%s] }", update, objects.Listed(subnets), trigger))
+	}
+}
+
+func vnetsOf(ctx context.Context, client *proxmox.Client, noun, zone string) ([]string, error) {
+	return inuse.NamesWhere(ctx, client, vnetsPath, noun, "vnet", func(vnet proxmox.Object) bool { return vnet["zone"] == zone })
+}
+
+// subnetsOf names the subnets of a VNet, as far as the token may see them.
+func subnetsOf(ctx context.Context, client *proxmox.Client, vnet string) ([]string, error) {
+	subnets, err := readSubnets(ctx, client, map[string]string{"vnet": vnet}, true)
+	if apierrors.IsPermission(err) {
+		return nil, nil
+	}
+	var names []string
+	for _, each := range subnets {
+		names = append(names, "subnet "+each["cidr"])
+	}
+	slices.Sort(names)
+	return names, err
+}
+
+var zoneDeletion = objects.Deletion{
+	UsedBy: func(ctx context.Context, c *objects.Change) ([]string, error) {
+		return vnetsOf(ctx, c.Client, "VNet", c.State.Text("name"))
+	},
+	Warn: func(ctx context.Context, c *objects.Change) {
+		before, after := settings.Fields(c.State.Values["evpn"])["vrf_vxlan"], settings.Fields(c.Plan.Values["evpn"])["vrf_vxlan"]
+		if !settings.IsKnown(before) || !settings.IsSame(before, after) || c.Plan.Text("name") == c.State.Text("name") {
+			return
+		}
+		if vnets, _ := vnetsOf(ctx, c.Client, "", c.State.Text("name")); len(vnets) > 0 {
+			c.Diags.AddWarning("Renaming an EVPN zone needs another vrf_vxlan", "Two zones cannot have the same one, so create_before_destroy fails for zone "+c.State.Text("name")+" unless vrf_vxlan changes too.")
+		}
+	},
+}
+
+var controllerDeletion = objects.Deletion{
+	UsedBy: func(ctx context.Context, c *objects.Change) ([]string, error) {
+		return inuse.NamesWhere(ctx, c.Client, inuse.ZonesPath, "SDN zone", "zone", func(zone proxmox.Object) bool { return zone["controller"] == c.State.Text("name") })
+	},
+	Remedy: "A cluster can have one EVPN controller only, so create_before_destroy cannot help. Replace its zones, with their VNets and subnets, in the same run (replace_triggered_by).",
+}
+
+var vnetDeletion = objects.Deletion{
+	UsedBy: func(ctx context.Context, c *objects.Change) ([]string, error) {
+		return subnetsOf(ctx, c.Client, c.State.Text("name"))
+	},
+	Remedy: "Its subnets have to be destroyed before it. Terraform does so where they refer to the VNet by its resource and the name changes; otherwise give them replace_triggered_by. " +
+		"With create_before_destroy the new subnets would collide with the old ones in the same zone.",
+	Warn: func(ctx context.Context, c *objects.Change) {
+		name := c.State.Text("name")
+		inuse.AttachedTo(name).Warn(ctx, c, "Deleting a VNet that guests use", "VNet "+name, "Once the SDN is applied without it, they lose their network and do not start."+inuse.MoveGuestsFirst(c))
+	},
+}
+
+// checkVNet refuses what the VNet's zone does not allow, and warns of what its subnets stand in
+// the way of. A VNet that is created or updated may be used in the same run.
+func checkVNet(ctx context.Context, c *objects.Change) {
+	if !c.Plan.Exists() {
+		return
+	}
+	name := c.Plan.Text("name")
+	c.Client.View.Expect("bridge", name)
+	checkVNetInZone(ctx, c)
+	moves := !settings.IsSame(c.Plan.Values["zone"], c.State.Values["zone"])
+	turnsAware := settings.IsTrue(c.Plan.Values["vlan_aware"]) && !settings.IsTrue(c.State.Values["vlan_aware"])
+	if !c.State.Exists() || c.Deletes || !moves && !turnsAware {
+		return
+	}
+	subnets, err := subnetsOf(ctx, c.Client, name)
+	explain.AddWarning(c.Diags, "check what uses VNet "+name, err)
+	if moves {
+		warnOfSubnets(c, subnets, "move VNet "+name+" to another zone", "proxmox_sdn_vnet.<name>.zone")
+	}
+	if turnsAware && len(subnets) > 0 {
+		c.Diags.AddWarning("Changing a network that has subnets", "A VLAN-aware VNet cannot have subnets, and "+name+" has "+objects.Listed(subnets)+". Destroy them, or remove vlan_aware.")
+	}
+}
+
+// mostVLAN is the highest tag that PVE takes in a zone of VLANs.
+const mostVLAN = 4096
+
+// checkVNetInZone checks a VNet against its zone, unless this run creates that.
+func checkVNetInZone(ctx context.Context, c *objects.Change) {
+	name := c.Plan.Text("zone")
+	zones, _ := c.Client.View.List(ctx, inuse.ZonesPath, nil, nil) // PVE checks again.
+	at := slices.IndexFunc(zones, func(zone proxmox.Object) bool { return zone["zone"] == name })
+	if at < 0 || c.Client.View.Expects("SDN zone", name, "") {
+		return
+	}
+	kind, tag := zones[at]["type"], c.Plan.Values["tag"]
+	refuse := func(attribute, rule string) {
+		c.Diags.AddAttributeError(path.Root(attribute), "The VNet does not fit its zone", fmt.Sprintf("Zone %s is of type %s, where %s.", name, kind, rule))
+	}
+	switch {
+	case kind == "simple" && settings.IsKnown(tag):
+		refuse("tag", "a VNet has no tag. Remove it")
+	case (kind == "vlan" || kind == "vxlan" || kind == "evpn") && settings.IsNull(tag):
+		refuse("tag", "a VNet needs a tag. Set one")
+	case (kind == "vlan" || kind == "qinq") && c.Plan.Integer("tag") > mostVLAN:
+		refuse("tag", fmt.Sprintf("the tag is a VLAN of at most %d", mostVLAN))
+	case kind == "evpn" && settings.IsTrue(c.Plan.Values["vlan_aware"]):
+		refuse("vlan_aware", "a VNet cannot be VLAN-aware. Remove vlan_aware")
+	}
+}
+
+var subnetDeletion = objects.Deletion{
+	Warn: func(ctx context.Context, c *objects.Change) {
+		inuse.AttachedTo(c.State.Text("vnet")).Warn(ctx, c, "Deleting an SDN subnet that guests may use", "VNet "+c.State.Text("vnet"),
+			"Those in "+c.State.Text("cidr")+" lose its gateway and DHCP, and Proxmox VE refuses the deletion while its IPAM holds an address of a guest, with create_before_destroy too. "+
+				"Detach them first, or remove their addresses under Datacenter > SDN > IPAM.")
+	},
+}
+
+// checkSubnet refuses a new subnet on a VLAN-aware VNet that this run leaves as it is.
+func checkSubnet(ctx context.Context, c *objects.Change) {
+	name := c.Plan.Text("vnet")
+	if name == "" || c.Client.View.Expects("bridge", name, "") {
+		return
+	}
+	aware, _ := inuse.NamesWhere(ctx, c.Client, vnetsPath, "", "vnet", func(vnet proxmox.Object) bool { return vnet["vlanaware"] == "1" }) // PVE checks again.
+	if slices.Contains(aware, name) {
+		c.Diags.AddAttributeError(path.Root("vnet"), "A VLAN-aware VNet cannot have subnets", "Remove vlan_aware from VNet "+name+", or choose another one.")
+	}
+}
+
+// validateSubnet refuses addresses outside the subnet, and DHCP ranges that run backwards or overlap.
+func validateSubnet(config settings.Document, diags *diag.Diagnostics) {
+	if !settings.IsKnown(config.Values["cidr"]) {
+		return
+	}
+	subnet, err := netip.ParsePrefix(config.Text("cidr"))
+	if err != nil {
+		diags.AddAttributeError(path.Root("cidr"), "Invalid subnet", "It must be a network with its prefix length, such as 10.10.0.0/24.")
+		return
+	}
+	// A subnet of one IPv4 address is point-to-point, and has its gateway outside.
+	if gateway, err := netip.ParseAddr(config.Text("gateway")); err == nil && !subnet.Contains(gateway) && (subnet.Bits() != 32 || !gateway.Is4()) {
+		diags.AddAttributeError(path.Root("gateway"), "The gateway is outside the subnet", fmt.Sprintf("%s is not in %s.", gateway, subnet))
+	}
+	set, _ := config.Values["dhcp_ranges"].(types.Set)
+	var ranges [][2]netip.Addr
+	for _, each := range set.Elements() {
+		first, noFirst := netip.ParseAddr(settings.TextOf(settings.Fields(each)["first"]))
+		last, noLast := netip.ParseAddr(settings.TextOf(settings.Fields(each)["last"]))
+		if noFirst == nil && noLast == nil {
+			ranges = append(ranges, [2]netip.Addr{first, last})
+		}
+	}
+	slices.SortFunc(ranges, func(a, b [2]netip.Addr) int { return a[0].Compare(b[0]) })
+	for i, each := range ranges {
+		var why string
+		switch {
+		case !subnet.Contains(each[0]) || !subnet.Contains(each[1]):
+			why = "is not within " + subnet.String()
+		case each[1].Less(each[0]):
+			why = "ends before it begins"
+		case i > 0 && !ranges[i-1][1].Less(each[0]):
+			why = "overlaps another one"
+		default:
+			continue
+		}
+		diags.AddAttributeError(path.Root("dhcp_ranges"), "Invalid DHCP range", fmt.Sprintf("The range from %s to %s %s.", each[0], each[1], why))
+	}
+}

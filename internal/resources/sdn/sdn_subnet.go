@@ -1,0 +1,129 @@
+package sdn
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/rows"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/tfbase/validators"
+)
+
+var sdnSubnet = objects.Kind{
+	Name: "sdn_subnet", Noun: "SDN subnet", ID: "{vnet}/{cidr}",
+	Doc:  "Manages a subnet of an SDN VNet." + waits,
+	List: subnetsPath, Item: subnetPath, RepeatedKeys: []string{"dhcp-range"}, HasDigest: true,
+	Calls:    &objects.Calls{Read: readSubnets, Write: writeSubnet, Delete: deleteSubnet},
+	Validate: validateSubnet, Check: checkSubnet, Deletion: subnetDeletion,
+	Settings: settings.Group{Settings: []settings.Setting{
+		{Name: "vnet", Key: "vnet", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{Validators: []validator.String{shortName}}, Doc: "The `proxmox_sdn_vnet` that the subnet belongs to."},
+		{Name: "cidr", Key: "cidr", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{}, Doc: "The subnet in CIDR notation, such as `10.10.0.0/24`."},
+		{
+			Name: "gateway", Key: "gateway", Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{validators.IP()}},
+			Doc: "The guests' gateway. In simple and EVPN zones the nodes take this address.",
+		},
+		{
+			Name: "snat", Key: "snat", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
+			Doc: "Whether outgoing traffic is translated to the node's address (SNAT).",
+		},
+		{
+			Name: "dns_zone_prefix", Key: "dnszoneprefix", Place: settings.Whole{}, Form: settings.Text{Formats: []settings.Format{settings.Matching(rows.HostName, "a DNS name")}},
+			Doc: "A prefix for the zone's domain in the DNS names of guests.",
+		},
+		{Name: "dhcp_dns_server", Key: "dhcp-dns-server", Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{validators.IP()}}, Doc: "The DNS server that DHCP announces to guests."},
+		{Name: "dhcp_ranges", Key: "dhcp-range", Place: settings.Whole{}, Form: settings.Items{Of: &dhcpRange}, Doc: "The address ranges that DHCP assigns."},
+	}},
+}
+
+var dhcpRange = settings.Group{Settings: []settings.Setting{
+	{Name: "first", Place: settings.Prop{Name: "start-address"}, Source: settings.Required, Form: settings.Text{Validators: []validator.String{validators.IP()}}, Doc: "The first address."},
+	{Name: "last", Place: settings.Prop{Name: "end-address"}, Source: settings.Required, Form: settings.Text{Validators: []validator.String{validators.IP()}}, Doc: "The last address."},
+}}
+
+const (
+	vnetsPath   = "/cluster/sdn/vnets"
+	subnetsPath = vnetsPath + "/{vnet}/subnets"
+	subnetPath  = subnetsPath + "/{subnet}"
+)
+
+// readSubnets lists the subnets of a VNet, or of all.
+func readSubnets(ctx context.Context, client *proxmox.Client, names map[string]string, refresh bool) ([]proxmox.Object, error) {
+	read := client.Objects.Read
+	if refresh {
+		read = client.View.List
+	}
+	vnets := []proxmox.Object{names}
+	if names == nil {
+		var err error
+		if vnets, err = read(ctx, vnetsPath, nil, nil); err != nil {
+			return nil, err
+		}
+	}
+	var all []proxmox.Object
+	for _, vnet := range vnets {
+		subnets, err := read(ctx, subnetsPath, map[string]string{"vnet": vnet["vnet"]}, nil)
+		if apierrors.IsNotFound(err) {
+			continue // With the VNet they are gone.
+		}
+		if err != nil {
+			return nil, err
+		}
+		for _, each := range subnets {
+			each = maps.Clone(each)
+			each["vnet"], each["dhcp-range"] = vnet["vnet"], rangesOf(each["dhcp-range"])
+			all = append(all, each)
+		}
+	}
+	return all, nil
+}
+
+// rangesOf are ranges as PVE takes them. It gives them back as objects.
+func rangesOf(told string) string {
+	var lines []string
+	for line := range strings.Lines(told) {
+		var each struct {
+			First string `json:"start-address"`
+			Last  string `json:"end-address"`
+		}
+		if json.Unmarshal([]byte(line), &each) == nil {
+			line = "start-address=" + each.First + ",end-address=" + each.Last
+		}
+		lines = append(lines, strings.TrimSpace(line))
+	}
+	return strings.Join(lines, "\n")
+}
+
+func writeSubnet(ctx context.Context, client *proxmox.Client, plan settings.Document, found proxmox.Object, params url.Values) error {
+	method, path, names := http.MethodPut, proxmox.ObjectPath(subnetPath), map[string]string{"vnet": plan.Text("vnet"), "subnet": found["subnet"]}
+	if found == nil {
+		method, path = http.MethodPost, subnetsPath
+		params.Set("subnet", plan.Text("cidr"))
+		params.Set("type", "subnet")
+	} else if len(params) == 0 {
+		return nil
+	}
+	params.Del("cidr")
+	params.Del("vnet")
+	_, err := client.Objects.Change(ctx, method, path, names, params)
+	return err
+}
+
+func deleteSubnet(ctx context.Context, client *proxmox.Client, state settings.Document) error {
+	all, err := readSubnets(ctx, client, map[string]string{"vnet": state.Text("vnet")}, false)
+	for _, each := range all {
+		if each["cidr"] == state.Text("cidr") {
+			return client.Objects.Delete(ctx, subnetPath, map[string]string{"vnet": state.Text("vnet"), "subnet": each["subnet"]}, nil)
+		}
+	}
+	return err
+}

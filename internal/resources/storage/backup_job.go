@@ -1,0 +1,186 @@
+package storage
+
+import (
+	"context"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/rows"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/validators"
+)
+
+var backupJob = objects.Kind{
+	Name: "backup_job", Noun: "backup job", ShrinkingSets: []string{"guests", "exclude"}, ID: "{id}",
+	Doc: "Manages a scheduled backup job for the guests in `guests`, in a `pool`, or for `all`.\n\nDestroying the job deletes no backups.",
+	// PVE makes up an id and does not tell which: a job that nobody can name is nobody's.
+	List: "/cluster/backup", Item: "/cluster/backup/{id}",
+	Scopes: map[string]string{"storage": "storage", "pool": "pool"}, Check: checkBackupJob, Guests: objects.GuestsIn("guests", "exclude"),
+	// Some keys are refused without the storage.
+	Always: []string{"storage"},
+	Decode: proxmox.Object.Properties, Encode: sendBackupJob,
+	Settings: settings.Group{
+		Settings: []settings.Setting{
+			{
+				Name: "id", Key: "id", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
+				Form: settings.Text{Validators: []validator.String{validators.ConfigName()}}, Doc: "The job's id, such as `nightly`.",
+			},
+			{
+				Name: "schedule", Key: "schedule", Place: settings.Whole{}, Source: settings.Required, Form: rows.CalendarEvent,
+				Doc: "When the job runs, as a calendar event such as `02:30`, `mon..fri 22:00` or `sat 03:00`, in the time zone of the nodes.",
+			},
+			{
+				Name: "storage", Key: "storage", Place: settings.Whole{}, Source: settings.Required,
+				Form: settings.Text{Validators: []validator.String{validators.StorageName()}}, Doc: "The storage for the backups.",
+			},
+			{Name: "all", Key: "all", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether to back up all guests, including those created later."},
+			{Name: "exclude", Key: "exclude", Place: settings.Whole{}, Form: settings.Integers{}, Doc: "The VMIDs of guests to exclude from `all`."},
+			{
+				Name: "pool", Key: "pool", Place: settings.Whole{}, Doc: "The pool whose guests are backed up.",
+				Form: settings.Text{Validators: []validator.String{validators.PoolName()}},
+			},
+			{Name: "guests", Key: "vmid", Place: settings.Whole{}, Form: settings.Integers{}, Doc: "The VMIDs of the guests to back up."},
+			{
+				Name: "node", Key: "node", Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{validators.NodeName()}},
+				Doc: "Restricts the job to the guests on this node.",
+			},
+			{Name: "enabled", Key: "enabled", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Doc: "Whether the job is enabled."},
+			{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: rows.Formatted(settings.Comment, settings.AtMost(512)), Doc: "What the job is for."},
+			{
+				Name: "mode", Key: "mode", Place: settings.Whole{}, Form: settings.Choice("snapshot", "suspend", "stop"), Absent: types.StringValue("snapshot"),
+				Doc: "The backup mode for running guests: `snapshot` keeps them running, `suspend` pauses them, and `stop` shuts them down and starts them again. Only `stop` guarantees a consistent backup.",
+			},
+			{
+				Name: "compress", Key: "compress", Place: settings.Whole{}, Form: settings.Choice("0", "gzip", "lzo", "zstd"), Absent: types.StringValue("0"),
+				Doc: "The compression: `zstd`, `lzo`, `gzip`, or `0` for none. Proxmox Backup Server always compresses by itself.",
+			},
+			{
+				Name: "notes_template", Key: "notes-template", Place: settings.Whole{}, Form: rows.Formatted(settings.OneLine|settings.Latin1, settings.AtMost(1024), notesTemplate),
+				Doc: "The notes of each backup, in which `{{guestname}}`, `{{vmid}}`, `{{node}}` and `{{cluster}}` are replaced. It is one line: a backslash and `n` stand for a line break, two backslashes for one.",
+			},
+			{Name: "protected", Key: "protected", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether the backups are protected from deletion, including by `retention`."},
+			{
+				Name: "repeat_missed", Key: "repeat-missed", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
+				Doc: "Whether to run the job as soon as possible if it was missed while the node was off.",
+			},
+			{
+				Name: "notification_mode", Key: "notification-mode", Place: settings.Whole{}, Form: settings.Choice("auto", "legacy-sendmail", "notification-system"), Absent: types.StringValue("auto"),
+				Doc: "How results are reported: `notification-system`, `legacy-sendmail`, or `auto`, which sends email if the job has an address.",
+			},
+		},
+		Groups: []*settings.Group{
+			{Name: "retention", Settings: jobRetention(), Doc: "How many backups of each guest to keep on the storage. Defaults to the retention of the storage."},
+			{
+				Name: "fleecing", Doc: "Backup fleecing: VMs buffer changed blocks on a fast storage during a backup, so that a slow backup storage does not slow them down.",
+				Settings: []settings.Setting{
+					{Name: "enabled", Key: "fleecing", Place: settings.Prop{Name: "enabled"}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether fleecing is enabled."},
+					{Name: "storage", Key: "fleecing", Place: settings.Prop{Name: "storage"}, Form: settings.Text{Validators: []validator.String{validators.StorageName()}}, Doc: "The storage for the fleecing images, preferably a fast local one. Required with `enabled`."},
+				},
+			},
+		},
+	},
+}
+
+var notesPart = regexp.MustCompile(`\\.|\{\{[^\s{}]+\}\}`)
+
+// notesTemplate rejects the variables and escape sequences that PVE does not know.
+func notesTemplate(template string) string {
+	for _, part := range notesPart.FindAllString(template, -1) {
+		if !slices.Contains([]string{`\n`, `\\`, "{{cluster}}", "{{guestname}}", "{{node}}", "{{vmid}}"}, part) {
+			return "contains " + part + `, and Proxmox VE knows only {{cluster}}, {{guestname}}, {{node}}, {{vmid}}, \n and \\`
+		}
+	}
+	return ""
+}
+
+// retention is how many backups are kept.
+var retention = []settings.Setting{
+	kept("all", settings.Boolean{}, "Whether to keep all backups."),
+	kept("last", settings.Integer{}, "How many of the latest backups to keep."),
+	kept("hourly", settings.Integer{}, "For how many hours to keep the latest backup of each."),
+	kept("daily", settings.Integer{}, "For how many days to keep the latest backup of each."),
+	kept("weekly", settings.Integer{}, "For how many weeks to keep the latest backup of each."),
+	kept("monthly", settings.Integer{}, "For how many months to keep the latest backup of each."),
+	kept("yearly", settings.Integer{}, "For how many years to keep the latest backup of each."),
+}
+
+// jobRetention is the retention of a job, which PVE does not store as it was sent: false and 0 may get lost.
+func jobRetention() []settings.Setting {
+	rows := slices.Clone(retention)
+	for i := range rows {
+		rows[i].Absent, _ = rows[i].Form.Parse("0")
+	}
+	return rows
+}
+
+func kept(what string, form settings.Form, doc string) settings.Setting {
+	return settings.Setting{Name: "keep_" + what, Key: "prune-backups", Place: settings.Prop{Name: "keep-" + what}, Form: form, Doc: doc}
+}
+
+// sendBackupJob switches a job on that is no longer said to be off: PVE does not delete that.
+func sendBackupJob(_ context.Context, _ *proxmox.Client, params url.Values) error {
+	deleted := strings.Split(params.Get("delete"), ",")
+	if i := slices.Index(deleted, "enabled"); i >= 0 {
+		params.Set("enabled", "1")
+		params.Set("delete", strings.Join(slices.Delete(deleted, i, i+1), ","))
+	}
+	if params.Get("delete") == "" {
+		params.Del("delete")
+	}
+	return nil
+}
+
+// checkBackupJob refuses a job of no guests, and of some that are chosen in two ways.
+func checkBackupJob(_ context.Context, c *objects.Change) {
+	if !c.Plan.Exists() {
+		return
+	}
+	ways, unknown := 0, 0
+	all, pool, guests := c.Plan.Values["all"], c.Plan.Values["pool"], c.Plan.Values["guests"]
+	for i, chosen := range []bool{settings.IsTrue(all), !settings.IsNull(pool), !rows.IsEmptySet(guests)} {
+		if []attr.Value{all, pool, guests}[i].IsUnknown() {
+			unknown++
+		} else if chosen {
+			ways++
+		}
+	}
+	if ways > 1 || ways+unknown == 0 {
+		c.Diags.AddAttributeError(path.Root("guests"), "Invalid backup job: it needs exactly one selection of guests", "Set exactly one of guests, pool and all = true.")
+	}
+	if exclude := c.Plan.Values["exclude"]; !exclude.IsUnknown() && !rows.IsEmptySet(exclude) && !all.IsUnknown() && !settings.IsTrue(all) {
+		c.Diags.AddAttributeError(path.Root("exclude"), "Invalid backup job: exclude requires all = true", "Set all = true, or remove exclude.")
+	}
+	if fleecing := settings.Fields(c.Plan.Values["fleecing"]); settings.IsTrue(fleecing["enabled"]) && settings.IsNull(fleecing["storage"]) {
+		c.Diags.AddAttributeError(path.Root("fleecing"), "Missing storage for fleecing", "Set fleecing.storage, or enabled = false.")
+	}
+	checkJobRetention(c)
+}
+
+// checkJobRetention refuses a retention that PVE rejects, or turns into keep_all.
+func checkJobRetention(c *objects.Change) {
+	given, limits := false, false
+	counts := settings.Fields(c.Plan.Values["retention"])
+	for _, value := range counts {
+		if value.IsUnknown() {
+			return
+		}
+		count, _ := value.(types.Int64)
+		given, limits = given || !value.IsNull(), limits || count.ValueInt64() > 0
+	}
+	switch keepsAll := settings.IsTrue(counts["keep_all"]); {
+	case keepsAll && limits:
+		c.Diags.AddAttributeError(path.Root("retention"), "Conflicting retention of the backup job", "keep_all = true keeps every backup. Remove it, or the numbers beside it.")
+	case given && !keepsAll && !limits:
+		c.Diags.AddAttributeError(path.Root("retention"), "The retention of the backup job has no number above 0",
+			"Proxmox VE would keep all backups. Set keep_all = true for that, set a number, or remove retention to use that of the storage.")
+	}
+}

@@ -1,0 +1,14 @@
+// Package storage has the resources for storages, backup jobs and replication jobs. Each is a
+// table that [objects] runs.
+package storage
+
+import "terraform-provider-proxmox/internal/engine/objects"
+
+// Kinds lists the kinds of this package.
+func Kinds() []*objects.Kind {
+	return []*objects.Kind{
+		&backupJob,
+		&replicationJob,
+		&storage,
+	}
+}

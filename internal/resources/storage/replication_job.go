@@ -1,0 +1,114 @@
+package storage
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/rows"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/validators"
+)
+
+var replicationJob = objects.Kind{
+	Name: "replication_job", Noun: "replication job", ID: "{id}",
+	Doc: "Manages a storage replication job for a guest that this provider does not manage.\n\nFor managed guests use their `replication` attribute. Only volumes on ZFS are replicated. " +
+		"Destroying the job deletes its replicas, which takes Proxmox VE a few minutes. An existing job has to be imported.",
+	List: "/cluster/replication", Item: "/cluster/replication/{id}",
+	Adjust: keepTarget, Check: checkReplicationJob, Encode: sendReplicationJob, After: awaitRemoval, Guests: guestOfReplication,
+	Settings: settings.Group{Settings: []settings.Setting{
+		{
+			Name: "id", Key: "id", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Doc: "The guest's VMID and the job's number, such as `110-0`.",
+			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[1-9][0-9]{2,8}-[0-9]{1,9}$`), `must be a guest's id and a number, such as "110-0"`)}},
+		},
+		{
+			Name: "target", Key: "target", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{Validators: []validator.String{validators.NodeName()}},
+			Doc: "The node to replicate to. Migrations make Proxmox VE swap the targets of a guest's jobs: there is no diff while the guest is on this node, or any of its jobs has it as target.",
+		},
+		{Name: "schedule", Key: "schedule", Place: settings.Whole{}, Form: rows.CalendarEvent, Absent: types.StringValue("*/15"), Doc: "The replication schedule, as a calendar event such as `*/5` or `mon..fri 22:00`."},
+		{Name: "rate_mbps", Key: "rate", Place: settings.Whole{}, Form: settings.Number{Least: 1}, Doc: "The bandwidth limit in MB/s. Defaults to no limit."},
+		{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether the job is enabled."},
+		rows.Comment(settings.Comment),
+		{Name: "source", Key: "source", Place: settings.Whole{}, Source: settings.Reported, Form: settings.Text{}, Doc: "The node that the guest is on."},
+	}},
+}
+
+// keepTarget keeps a job whose target has changed by migrations. PVE points the job that had
+// the guest's new node at the old one, so that targets wander among the jobs of a guest. The
+// configured node has its copy as long as the guest is there, or one of its jobs points there.
+func keepTarget(ctx context.Context, c *objects.Change) {
+	wanted, guest := c.Plan.Text("target"), guestOfReplication(c.State)
+	if wanted == "" || wanted == c.State.Text("target") || c.Plan.Text("id") != c.State.Text("id") || guest == nil {
+		return
+	}
+	jobs, err := c.Client.View.ReplicationJobs(ctx)
+	explain.AddError(c.Diags, "list the replication jobs", err)
+	listed, _, _ := c.Client.View.Guest(ctx, guest[0]) // A token that may not see it still has the job's source.
+	if wanted == cmp.Or(listed.Node, c.State.Text("source")) || slices.ContainsFunc(jobs, func(job proxmox.ReplicationJob) bool {
+		return int(job.Guest) == guest[0] && job.Target == wanted && job.Removing == ""
+	}) {
+		c.Plan.Values["target"] = c.State.Values["target"]
+	}
+}
+
+// sendReplicationJob says the type of a new job. There is one.
+func sendReplicationJob(_ context.Context, _ *proxmox.Client, params url.Values) error {
+	if params.Has("id") {
+		params.Set("type", "local")
+	}
+	return nil
+}
+
+// checkReplicationJob refuses a guest of ours, whose jobs are the guest's own.
+func checkReplicationJob(ctx context.Context, c *objects.Change) {
+	job := c.Plan
+	if job.Exists() && job.Text("id") == "" {
+		job = c.State // Its guest is replaced, by one that could not get the job at apply.
+	}
+	id, _, _ := strings.Cut(job.Text("id"), "-")
+	vmid, _ := strconv.Atoi(id)
+	guest, there, err := c.Client.View.Guest(ctx, vmid)
+	if err != nil || !there {
+		return // PVE says it then.
+	}
+	config, err := c.Client.View.GuestConfig(ctx, proxmox.Kind(guest.Type), guest.Node, vmid)
+	if err != nil {
+		return
+	}
+	if _, ours := config.Marker(); ours {
+		c.Diags.AddAttributeError(path.Root("id"), fmt.Sprintf("Cannot manage a replication job for guest %d: it has its own replication attribute", vmid),
+			"This provider manages the guest, and the two resources would undo each other's changes. Remove this resource, and set this in the guest's:\n"+
+				fmt.Sprintf("  replication = { %s = {} }", c.Plan.Text("target")))
+	}
+}
+
+// awaitRemoval waits for the end of a job that is deleted: PVE marks it, and removes it with
+// the copies when it runs next.
+func awaitRemoval(ctx context.Context, client *proxmox.Client, object settings.Document) error {
+	jobs, err := client.Replication.Jobs(ctx)
+	i := slices.IndexFunc(jobs, func(job proxmox.ReplicationJob) bool { return job.ID == object.Text("id") && job.Removing != "" })
+	if err != nil || i < 0 {
+		return err
+	}
+	return lifecycle.AwaitRemoval(ctx, client, proxmox.Guest{VMID: int(jobs[i].Guest), Node: jobs[i].Source}, []string{jobs[i].ID})
+}
+
+// guestOfReplication finds the guest that a replication job copies.
+func guestOfReplication(d settings.Document) []int {
+	id, _, _ := strings.Cut(d.Text("id"), "-")
+	return objects.GuestID(id)
+}

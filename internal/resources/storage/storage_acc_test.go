@@ -1,0 +1,42 @@
+package storage_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/byhand"
+)
+
+// TestAccStorage_encryptionKey replaces a storage in the ways of the CLI that send no state to the plan.
+func TestAccStorage_encryptionKey(t *testing.T) {
+	t.Parallel()
+	target := acctest.OnlyLab(t, "a real node needs proxmox-backup-client to generate a key")
+	workspace := target.Workspace(t)
+	write := func(allowed string) {
+		acctest.Must(t, workspace.Write(target.Provider()+`
+resource "proxmox_storage" "backups" {
+  name = "backups"
+  pbs  = { server = "192.0.2.8", datastore = "main", username = "b@pbs", password_wo = "secret" }
+
+  allow_encryption_key_deletion = `+allowed+`
+}`))
+	}
+	refused := func(args ...string) {
+		t.Helper()
+		if output, err := workspace.Run(t.Context(), args...); err == nil || !strings.Contains(acctest.Unwrap(output), "erases its encryption key") {
+			t.Errorf("%v: %v\n%s", args, err, output)
+		}
+	}
+	write("null")
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	acctest.Must(t, target.Hand.Call(t.Context(), http.MethodPut, "/storage/backups", byhand.Params{"encryption-key": "autogen"}, nil))
+	refused("plan", "-replace=proxmox_storage.backups")
+	acctest.MustRun(t, workspace, "taint", "proxmox_storage.backups")
+	refused("plan")
+	write("true")
+	if output := acctest.MustRun(t, workspace, "apply", "-auto-approve"); !strings.Contains(output, "1 added, 0 changed, 1 destroyed") {
+		t.Errorf("it is not replaced:\n%s", output)
+	}
+}

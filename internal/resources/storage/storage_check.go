@@ -1,0 +1,341 @@
+package storage
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/url"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/inuse"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/rows"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/textfile"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// storageType is what the plugin of a type of storage accepts.
+type storageType struct {
+	// content are its content types; PVE drops others without an error.
+	content string
+	// options are the attributes of the first level that only some types have.
+	options string
+	// shared types are always shared, and PVE rejects the parameter that says so.
+	shared bool
+}
+
+const (
+	fileContent   = "images rootdir vztmpl iso backup snippets import"
+	blockContent  = "images rootdir"
+	backupOptions = "retention max_protected_backups"
+	fileOptions   = backupOptions + " preallocation"
+)
+
+var storageTypes = map[string]storageType{
+	"dir":     {content: fileContent + " none", options: fileOptions + " shared"},
+	"btrfs":   {content: fileContent + " none", options: fileOptions + " shared"},
+	"nfs":     {content: fileContent, options: fileOptions, shared: true},
+	"cifs":    {content: fileContent, options: fileOptions, shared: true},
+	"cephfs":  {content: "vztmpl iso backup snippets import", options: backupOptions, shared: true},
+	"pbs":     {content: "backup none", options: backupOptions, shared: true},
+	"lvm":     {content: blockContent, options: "shared"},
+	"lvmthin": {content: blockContent},
+	"zfspool": {content: blockContent},
+	"rbd":     {content: blockContent, shared: true},
+	"iscsi":   {content: "images none", shared: true},
+	"esxi":    {content: "import", options: "shared"},
+}
+
+// storageTypeOf is the type of a storage; "" unless it has exactly one.
+func storageTypeOf(d settings.Document) string {
+	names := slices.DeleteFunc(slices.Collect(maps.Keys(storageTypes)), func(name string) bool { return !settings.IsKnown(d.Values[name]) })
+	if len(names) != 1 {
+		return ""
+	}
+	return names[0]
+}
+
+// validateStorage refuses what the type of a storage does not have.
+func validateStorage(config settings.Document, diags *diag.Diagnostics) {
+	name := storageTypeOf(config)
+	if name == "" {
+		return
+	}
+	kind := storageTypes[name]
+	given := map[string]bool{
+		"shared":                settings.IsKnown(config.Values["shared"]) && (!kind.shared || settings.IsFalse(config.Values["shared"])),
+		"preallocation":         settings.IsKnown(config.Values["preallocation"]),
+		"max_protected_backups": settings.IsKnown(config.Values["max_protected_backups"]),
+	}
+	keeps := settings.Fields(config.Values["retention"])
+	for key, value := range keeps {
+		given["retention"] = given["retention"] || settings.IsKnown(value)
+		if key != "keep_all" && settings.IsTrue(keeps["keep_all"]) && settings.IsKnown(value) && value.String() != "0" {
+			diags.AddAttributeError(path.Root("retention").AtName(key), "Conflicting retention", "keep_all = true keeps every backup. Remove it, or "+key+".")
+		}
+	}
+	for _, option := range slices.Sorted(maps.Keys(given)) {
+		if given[option] && !slices.Contains(strings.Fields(kind.options), option) {
+			diags.AddAttributeError(path.Root(option), "Unsupported option for this type of storage", fmt.Sprintf("Proxmox VE rejects %s for a storage of type %s. Remove it.", option, name))
+		}
+	}
+	if config.Text("name") == "local" && len(config.List("nodes")) > 0 {
+		diags.AddAttributeError(path.Root("nodes"), "The storage local is on every node", "Proxmox VE ignores nodes for it. Remove the attribute.")
+	}
+	if text := settings.Fields(config.Values["pbs"])["fingerprint"]; settings.IsKnown(text) && !colonFingerprint.MatchString(textfile.Fingerprint(settings.TextOf(text))) {
+		diags.AddAttributeError(path.Root("pbs").AtName("fingerprint"), "Invalid fingerprint", "It must be a SHA-256 fingerprint: 32 hexadecimal bytes with colons between them.")
+	}
+	validateContent(config, name, diags)
+}
+
+var colonFingerprint = regexp.MustCompile(`^([0-9a-fA-F]{2}:){31}[0-9a-fA-F]{2}$`)
+
+func validateContent(config settings.Document, name string, diags *diag.Diagnostics) {
+	content, supported := config.List("content"), strings.Fields(storageTypes[name].content)
+	refuse := func(detail string) {
+		diags.AddAttributeError(path.Root("content"), "Unsupported content for this type of storage", detail)
+	}
+	for _, each := range content {
+		if each != "" && !slices.Contains(supported, each) {
+			refuse(fmt.Sprintf("A storage of type %s cannot hold %s. It can hold: %s.", name, each, strings.Join(supported, ", ")))
+		}
+	}
+	enabled := config.Values["enabled"]
+	switch {
+	case !slices.Contains(content, "none"):
+	case len(content) > 1:
+		refuse("none cannot be combined with other content types.")
+	case (name == "dir" || name == "btrfs") && !settings.IsFalse(enabled) && !rows.IsUnknown(enabled):
+		refuse("Proxmox VE cannot activate a directory with the content none. Name a content type, or set enabled = false.")
+	}
+}
+
+// sendStorage leaves out that a new storage is shared where its type implies it.
+func sendStorage(_ context.Context, _ *proxmox.Client, params url.Values) error {
+	if storageTypes[params.Get("type")].shared {
+		params.Del("shared")
+	}
+	return nil
+}
+
+// adoptBase keeps an LVM storage from being replaced when a configuration begins to name the
+// base that it has had all along, which is read only once it is configured or imported.
+func adoptBase(ctx context.Context, c *objects.Change) {
+	held, planned := settings.Fields(c.State.Values["lvm"]), settings.Fields(c.Plan.Values["lvm"])
+	if held == nil || !settings.IsNull(held["base"]) || !settings.IsKnown(planned["base"]) {
+		return
+	}
+	found, err := c.Current(ctx)
+	explain.AddError(c.Diags, "read the base of storage "+c.State.Text("name"), err)
+	if found["base"] == settings.TextOf(planned["base"]) {
+		held["base"] = planned["base"]
+		c.State.Values["lvm"] = types.ObjectValueMust(c.State.Values["lvm"].(types.Object).AttributeTypes(ctx), held)
+	}
+}
+
+var directoryPath = regexp.MustCompile(`^/[-/a-zA-Z0-9_.@]+$`)
+
+// checkStorage refuses a new storage that PVE would reject, and warns of a change that takes
+// volumes from guests. A storage that is created or updated may be used in the same run.
+func checkStorage(ctx context.Context, c *objects.Change) {
+	if !c.Plan.Exists() {
+		return
+	}
+	c.Client.View.Expect("storage", c.Plan.Text("name"), c.Plan.List("nodes")...)
+	name := storageTypeOf(c.Plan)
+	planned, isNew := settings.Fields(c.Plan.Values[name]), !c.State.Exists() || c.Deletes
+	if folder := settings.TextOf(planned["path"]); isNew && folder != "" && !directoryPath.MatchString(folder) {
+		c.Diags.AddAttributeError(path.Root(name).AtName("path"), "Invalid path of a storage", "It must be absolute, and consist of ASCII letters, digits and - / _ . @")
+	}
+	if isNew && name == "esxi" && settings.IsNull(settings.Fields(c.Config.Values[name])["password_wo"]) {
+		c.Diags.AddAttributeError(path.Root(name).AtName("password_wo"), "Missing password of an ESXi storage", "Proxmox VE creates none without it. Set password_wo.")
+	}
+	checkBlockSize(ctx, c)
+	if !isNew {
+		warnOfHiddenVolumes(ctx, c, name)
+	}
+}
+
+var blockSize = regexp.MustCompile(`^(?i)([1-9]\d{0,8})([km]?)$`)
+
+// checkBlockSize refuses a block size that PVE 9 rejects. PVE 8 passes any to ZFS.
+func checkBlockSize(ctx context.Context, c *objects.Change) {
+	text := settings.TextOf(settings.Fields(c.Plan.Values["zfspool"])["block_size"])
+	if strings.TrimSpace(text) == "" {
+		return
+	}
+	if parts := blockSize.FindStringSubmatch(text); parts != nil {
+		size, _ := strconv.ParseInt(parts[1], 10, 64)
+		size <<= map[string]int{"k": 10, "m": 20}[strings.ToLower(parts[2])]
+		if size >= 512 && size <= 16<<20 && size&(size-1) == 0 {
+			return
+		}
+	}
+	if version, err := c.Client.Cluster.Version(ctx); err == nil && version.Major >= 9 {
+		c.Diags.AddAttributeError(path.Root("zfspool").AtName("block_size"), "Invalid ZFS block size", "It must be a power of two from 512 to 16m, such as 16k.")
+	}
+}
+
+// locations are the attributes that PVE changes in place though they say where the volumes are.
+var locations = map[string][]string{"rbd": {"pool", "namespace"}, "cifs": {"folder"}, "cephfs": {"folder", "file_system"}}
+
+// warnOfHiddenVolumes names the guests whose volumes an update puts out of their reach.
+func warnOfHiddenVolumes(ctx context.Context, c *objects.Change, name string) {
+	before, after := settings.Fields(c.State.Values[name]), settings.Fields(c.Plan.Values[name])
+	moved := slices.ContainsFunc(locations[name], func(key string) bool { return !settings.IsSame(before[key], after[key]) })
+	disabled := settings.IsFalse(c.Plan.Values["enabled"]) && !settings.IsFalse(c.State.Values["enabled"])
+	content, dropped := c.Plan.List("content"), inuse.LeftOut(c)
+	newContent := len(content) > 0 && !slices.Contains(content, "") && !settings.IsSame(c.Plan.Values["content"], c.State.Values["content"])
+	if !moved && !disabled && !newContent && dropped == nil {
+		return
+	}
+	warnOfVolumes(ctx, c, "Changing a storage that guests use", "The change of its location, nodes, content or enabled hides them. Move them to another storage first.",
+		func(volume proxmox.Volume) bool {
+			guest, listed, _ := c.Client.View.Guest(ctx, int(volume.VMID))
+			return moved || disabled || newContent && !slices.Contains(content, volume.Content) || listed && dropped != nil && dropped(guest.Node)
+		})
+}
+
+var storageDeletion = objects.Deletion{
+	Refuse: refuseErasingKey, AllowedBy: "allow_encryption_key_deletion", Warn: warnOfStorageDeletion, UsedBy: storagesOn,
+	Remedy: "An LVM storage cannot change its base, so create_before_destroy cannot help: replace it in the same run (replace_triggered_by).",
+}
+
+// refuseErasingKey refuses to delete a PBS storage with an encryption key: PVE erases the key.
+func refuseErasingKey(ctx context.Context, c *objects.Change) {
+	if settings.IsNull(c.State.Values["pbs"]) {
+		return
+	}
+	name := c.State.Text("name")
+	found, err := c.Current(ctx)
+	explain.AddError(c.Diags, "check whether storage "+name+" has an encryption key", err)
+	if found["encryption-key"] == "" {
+		return
+	}
+	c.Diags.AddError("Cannot delete or replace storage "+name+": that erases its encryption key", fmt.Sprintf(
+		"Proxmox VE erases the encryption key with the storage. Without a copy no backup made with it can be restored, and a new storage has no key, so that its backups are not encrypted.\n\n"+
+			"Copy /etc/pve/priv/storage/%[1]s.enc to a safe place and set allow_encryption_key_deletion = true; before a destroy, apply that first. "+
+			"To give the key to a new storage, run `pvesm set %[1]s --encryption-key FILE` on a node. "+
+			"To stop managing the storage without deleting it, use a removed block with destroy = false.", name))
+}
+
+// storagesOn names the LVM storages whose base is on the storage.
+func storagesOn(ctx context.Context, c *objects.Change) ([]string, error) {
+	return inuse.NamesWhere(ctx, c.Client, storagesPath, "storage", "storage", func(other proxmox.Object) bool {
+		return strings.HasPrefix(other["base"], c.State.Text("name")+":")
+	})
+}
+
+// warnOfStorageDeletion names what loses a storage, and what PVE deletes with it.
+func warnOfStorageDeletion(ctx context.Context, c *objects.Change) {
+	name := c.State.Text("name")
+	warnOfVolumes(ctx, c, "Deleting a storage that guests use", "Nothing on it is deleted."+inuse.MoveGuestsFirst(c), func(proxmox.Volume) bool { return true })
+	inuse.WarnOfACLEntries(ctx, c, "storage", func(line proxmox.Object) bool { return line["path"] == "/storage/"+name })
+
+	pools, err := poolsWith(ctx, c.Client, name)
+	explain.AddWarning(c.Diags, "check which pools have storage "+name, err)
+	if len(pools) > 0 {
+		c.Diags.AddWarning("Deleting a storage that is in pools", fmt.Sprintf("Proxmox VE removes storage %s from these pools: %s. "+
+			"Whoever has access to it through a pool loses that, and a new storage of the same name has to be added again.", name, objects.Listed(pools)))
+	}
+	if c.Plan.Text("name") != name {
+		jobs, err := inuse.NamesWhere(ctx, c.Client, "/cluster/backup", "", "id", func(job proxmox.Object) bool { return job["storage"] == name })
+		explain.AddWarning(c.Diags, "check which backup jobs use storage "+name, err)
+		if len(jobs) > 0 {
+			c.Diags.AddWarning("Deleting a storage that backup jobs use", fmt.Sprintf("These jobs fail without storage %s: %s. Unless this run changes them too, give them another storage.", name, objects.Listed(jobs)))
+		}
+	}
+	warnOfErasedSecret(c)
+}
+
+// warnOfErasedSecret warns where a replacement loses a password or a keyring that the
+// configuration does not have, as after an import.
+func warnOfErasedSecret(c *objects.Change) {
+	name := storageTypeOf(c.Plan)
+	config := settings.Fields(c.Config.Values[name])
+	var secret string
+	switch {
+	case name == "pbs", name == "cifs" && !settings.IsNull(config["username"]):
+		secret = "password_wo"
+	case !settings.IsNull(config["monitors"]):
+		secret = "keyring_wo"
+	}
+	if secret != "" && settings.IsNull(config[secret]) {
+		c.Diags.AddAttributeWarning(path.Root(name).AtName(secret), "Replacing a storage erases its credentials",
+			fmt.Sprintf("Proxmox VE erases them with storage %s, and the new one cannot log in without. Set %s.", c.State.Text("name"), secret))
+	}
+}
+
+// poolsWith names the pools that have a storage, of those that the token may see. PVE reports
+// members for one pool at a time.
+func poolsWith(ctx context.Context, client *proxmox.Client, storage string) ([]string, error) {
+	all, err := inuse.NamesWhere(ctx, client, "/pools", "", "poolid", func(each proxmox.Object) bool { return !inuse.ReservationPool.MatchString(each["poolid"]) })
+	var pools []string
+	for _, id := range all {
+		found, err := client.View.List(ctx, "/pools", nil, url.Values{"poolid": {id}, "type": {"storage"}})
+		if err != nil {
+			return pools, err
+		}
+		if len(found) == 1 && slices.ContainsFunc(proxmox.Inner(found[0]["members"]), func(member proxmox.Object) bool { return member["storage"] == storage }) {
+			pools = append(pools, id)
+		}
+	}
+	return pools, err
+}
+
+// warnOfVolumes names the guests that own affected volumes on the storage of the state.
+func warnOfVolumes(ctx context.Context, c *objects.Change, summary, outcome string, affected func(proxmox.Volume) bool) {
+	name := c.State.Text("name")
+	volumes, err := guestVolumesOn(ctx, c.Client, name)
+	explain.AddWarning(c.Diags, "check whether guests have volumes on storage "+name, err)
+	var guests []string
+	for _, volume := range volumes {
+		if affected(volume) {
+			guests = append(guests, strconv.Itoa(int(volume.VMID)))
+		}
+	}
+	if len(guests) > 0 {
+		c.Diags.AddWarning(summary, fmt.Sprintf("Guests have volumes on storage %s, and do not start without them: %s. %s", name, objects.Listed(slices.Compact(guests)), outcome))
+	}
+}
+
+// guestVolumesOn are the disks on a storage by their guest's id, as far as a node sees them.
+func guestVolumesOn(ctx context.Context, client *proxmox.Client, storage string) ([]proxmox.Volume, error) {
+	nodes, err := client.View.Nodes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var found []proxmox.Volume
+	for _, node := range nodes {
+		if !node.Online() {
+			continue
+		}
+		storages, err := client.View.Storages(ctx, node.Node)
+		if err != nil {
+			return nil, err
+		}
+		at := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == storage && bool(s.Active) })
+		if at < 0 {
+			continue
+		}
+		volumes, err := client.Storage.Content(ctx, node.Node, storage, "")
+		if err != nil {
+			return nil, err
+		}
+		found = append(found, slices.DeleteFunc(volumes, func(v proxmox.Volume) bool { return v.VMID == 0 || v.Content == "backup" })...)
+		if storages[at].Shared {
+			break // Every node sees the same.
+		}
+	}
+	slices.SortFunc(found, func(a, b proxmox.Volume) int { return int(a.VMID - b.VMID) })
+	return found, nil
+}

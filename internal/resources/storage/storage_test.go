@@ -1,0 +1,59 @@
+package storage_test
+
+import (
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/objecttest"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/provider"
+)
+
+// TestStorageTypes makes one of each type, with as little as that needs, and imports it.
+func TestStorageTypes(t *testing.T) {
+	t.Parallel()
+	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
+	for kind, config := range map[string]protocol.Object{
+		"dir":     {"path": "/srv/a"},
+		"cifs":    {"server": "nas.example.com", "share": "pve", "username": "pve", "password_wo": "secret"},
+		"lvm":     {"volume_group": "vg0"},
+		"lvmthin": {"volume_group": "vg0", "thin_pool": "thin"},
+		"zfspool": {"pool": "tank/guests", "thin": true},
+		"btrfs":   {"path": "/srv/b"},
+		"pbs":     {"server": "pbs.example.com", "datastore": "main", "username": "backup@pbs", "password_wo": "secret"},
+		"cephfs":  {},
+		"rbd":     {"pool": "guests"},
+		"iscsi":   {"portal": "192.0.2.9", "target": "iqn.2003-01.org.example:disks"},
+		"esxi":    {"server": "esx.example.com", "username": "root", "password_wo": "secret"},
+	} {
+		object := lab.Manage(t, "proxmox_storage")
+		given := protocol.Object{"name": "s-" + kind, kind: config}
+		objecttest.Settle(t, lab, object, given)
+		imported, diagnostics := lab.Import(t, "proxmox_storage", "s-"+kind, nil)
+		if len(diagnostics) != 0 {
+			t.Fatalf("%s: %s", kind, diagnostics)
+		}
+		objecttest.WantSettled(t, lab, imported, given)
+		if plan, _ := object.Plan(t, protocol.Object{"name": "s-" + kind, "nfs": protocol.Object{"server": "a.example.com", "export": "/a"}}); plan == nil || len(plan.Replace) == 0 {
+			t.Errorf("%s becomes nfs in place", kind)
+		}
+		objecttest.Settle(t, lab, object, nil)
+	}
+	for _, config := range []protocol.Object{{"name": "two", "dir": protocol.Object{"path": "/a"}, "btrfs": protocol.Object{"path": "/b"}}, {"name": "none"}} {
+		_, diagnostics := lab.Manage(t, "proxmox_storage").Plan(t, config)
+		diagnostics.Single(t, "it needs exactly one type")
+	}
+}
+
+// TestStorageInUse warns of guests that lose sight of their volumes.
+func TestStorageInUse(t *testing.T) {
+	t.Parallel()
+	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
+	imported, diagnostics := lab.Import(t, "proxmox_storage", "shared-nfs", nil)
+	if len(diagnostics) != 0 {
+		t.Fatal(diagnostics)
+	}
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"scsi0": "shared-nfs:1"}))
+	_, diagnostics = imported.Plan(t, nil)
+	diagnostics.Warnings().Says(t, "Guests have volumes on storage shared-nfs", "101", "terraform@pve has PVEDatastoreUser")
+}
