@@ -28,7 +28,7 @@ const (
 
 // arrows lists, for each layer, the layers that its code may import. A layer
 // is a folder of internal/; "main" is the plugin's own package and "cmd" the
-// programs beside it. What may import the client may import codec and apierrors, but not
+// programs beside it. What may import the client may import besideClient, but not
 // wire: its calls know no ownership. All but the lab may import textfile.
 var arrows = map[string][]string{
 	"main":         {"provider", "statefile"},
@@ -48,6 +48,8 @@ var arrows = map[string][]string{
 	"fencing":      {"privileges", "proxmox"},
 	"privileges":   {"proxmox"},
 	"proxmox":      {"wire"},
+	"guestconfig":  {"codec"},
+	"limiter":      {"wire", "apierrors"},
 	"wire":         {"apierrors", "codec"},
 	"apierrors":    {"codec"},
 	"codec":        {},
@@ -63,8 +65,11 @@ var arrows = map[string][]string{
 	"docgen":       {"provider", "resources", "fenceconfig", "engine", "tfbase", "privileges", "proxmox"},
 }
 
+// besideClient are the parts of the client that its users may import too.
+var besideClient = []string{"apierrors", "codec", "guestconfig", "limiter"}
+
 // withoutTerraform are the layers that know no Terraform.
-var withoutTerraform = []string{"lifecycle", "fencing", "privileges", "proxmox", "wire", "apierrors", "codec", "seed", "textfile", "pvelab", "cmd"}
+var withoutTerraform = []string{"lifecycle", "fencing", "privileges", "proxmox", "wire", "apierrors", "codec", "guestconfig", "limiter", "seed", "textfile", "pvelab", "cmd"}
 
 // strictInTests are the layers whose tests obey the arrows too. A lab whose
 // tests know the client could share its misunderstandings.
@@ -103,7 +108,7 @@ func checkImport(t *testing.T, file, layer, imported string, allowed []string) {
 		return
 	}
 	target := layerOf(inside)
-	if (target == "codec" || target == "apierrors") && (layer == "proxmox" || layer == "pvetest" || slices.Contains(allowed, "proxmox")) {
+	if slices.Contains(besideClient, target) && (layer == "proxmox" || layer == "pvetest" || slices.Contains(allowed, "proxmox")) {
 		return
 	}
 	if target == "textfile" && !slices.Contains(strictInTests, layer) {

@@ -16,6 +16,7 @@ import (
 
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // BenchmarkVMs goes through the life of 1, 100 and 1,000 VMs, or as many as VMS says.
@@ -72,7 +73,7 @@ func (d *driver) guests(b *testing.B) []proxmox.Guest {
 	must(b, err)
 	var guests []proxmox.Guest
 	for _, vm := range state.Resources {
-		guests = append(guests, proxmox.Guest{Kind: proxmox.KindVM, VMID: int(vm.Values["vmid"].(float64)), UID: vm.Values["uid"].(string), Node: node})
+		guests = append(guests, proxmox.Guest{Kind: guestconfig.KindVM, VMID: int(vm.Values["vmid"].(float64)), UID: vm.Values["uid"].(string), Node: node})
 	}
 	if len(guests) != d.n {
 		b.Fatalf("the state holds %d VMs, not %d", len(guests), d.n)

@@ -11,6 +11,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -187,7 +188,7 @@ func TestFenceNodeStaysOn(t *testing.T) {
 	t.Parallel()
 
 	for says, status := range map[string]pvelab.Fault{
-		"is still online":                          {Method: "POST", Path: "/nodes/pve2/status", Status: 200},
+		"is still online": {Method: "POST", Path: "/nodes/pve2/status", Status: 200},
 		"unknown whether node pve2 is still online": {Method: "GET", Path: "/cluster/status", Status: 500, Text: "no status"},
 	} {
 		clock := &pollClock{}
@@ -246,7 +247,7 @@ func TestUnfenceNodeFails(t *testing.T) {
 	if made := b.Counters().Snapshot().Sub(before).Total; made > 0 {
 		t.Errorf("nothing takes %d calls", made)
 	}
-	ran := Before{Guests: []Guest{{Kind: proxmox.KindVM, VMID: 101}, {Kind: proxmox.KindContainer, VMID: 105}}}
+	ran := Before{Guests: []Guest{{Kind: guestconfig.KindVM, VMID: 101}, {Kind: guestconfig.KindContainer, VMID: 105}}}
 	for _, path := range []string{"/cluster/status", "/nodes/pve2/qemu"} {
 		id, err := b.Faults().Add(broken("GET", path))
 		pvetest.NoError(t, err)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // Action is what a fence does.
@@ -85,7 +86,7 @@ func (f Request) tell(format string, a ...any) {
 
 // guest is the VM that is fenced.
 func (f Request) guest() proxmox.Guest {
-	return proxmox.Guest{Kind: proxmox.KindVM, VMID: f.VMID, Node: f.Node, UID: f.UID}
+	return proxmox.Guest{Kind: guestconfig.KindVM, VMID: f.VMID, Node: f.Node, UID: f.UID}
 }
 
 // State is how a fence stands.
@@ -158,8 +159,8 @@ type Before struct {
 
 // Guest is a guest that a fence stopped.
 type Guest struct {
-	Kind proxmox.Kind `json:"kind"`
-	VMID int          `json:"vmid"`
+	Kind guestconfig.Kind `json:"kind"`
+	VMID int              `json:"vmid"`
 	// HA is the state that HA was asked for, "" where HA did not manage it or could
 	// not be asked.
 	HA string `json:"ha,omitempty"`

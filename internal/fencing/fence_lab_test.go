@@ -16,6 +16,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/limiter"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -43,7 +45,7 @@ func newFenceBench(t *testing.T, version string, change ...func(*proxmox.Options
 			Endpoint: lab.URL(), TokenID: id, TokenSecret: secret, CAPEM: lab.CAPEM(),
 		},
 		VMIDRange: proxmox.VMIDRange{First: 20000, Last: 20099}, FenceScope: proxmox.FenceScope{VMIDs: []int{101}, Nodes: []string{"pve1", "pve2"}},
-		Limits: proxmox.Limits{TasksPerNode: 16},
+		Limits: limiter.Limits{TasksPerNode: 16},
 	}
 	for _, f := range change {
 		f(&o)
@@ -150,9 +152,9 @@ func TestFenceStop(t *testing.T) {
 				}
 				b.vm(t, "pve2", vmid, tc.params)
 				if tc.ha == "started" {
-					b.managed(t, proxmox.HASID(proxmox.KindVM, vmid), tc.ha, "started")
+					b.managed(t, proxmox.HASID(guestconfig.KindVM, vmid), tc.ha, "started")
 				} else if tc.ha != "" {
-					b.call(t, http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": proxmox.HASID(proxmox.KindVM, vmid), "state": tc.ha})
+					b.call(t, http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": proxmox.HASID(guestconfig.KindVM, vmid), "state": tc.ha})
 				}
 				f := Request{Action: Stop, Node: "pve2", VMID: vmid, Foreign: tc.foreign}
 				proof, before, err := Fence(t.Context(), b.client, f)
@@ -169,7 +171,7 @@ func TestFenceStop(t *testing.T) {
 					t.Error("it does not run again")
 				}
 				if tc.ha == "started" {
-					b.settled(t, proxmox.HASID(proxmox.KindVM, vmid), "started")
+					b.settled(t, proxmox.HASID(guestconfig.KindVM, vmid), "started")
 				}
 				proof, err = Prove(t.Context(), b.client, f)
 				pvetest.NoError(t, err)

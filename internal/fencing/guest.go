@@ -9,6 +9,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 const (
@@ -95,7 +96,7 @@ func admit(ctx context.Context, c *proxmox.Client, f Request) (proxmox.PowerPerm
 }
 
 func refuseLocked(f Request, lock string) error {
-	return refusedBy(CheckLock, &proxmox.LockedError{Kind: proxmox.KindVM, VMID: f.VMID, Node: f.Node, Lock: lock}, "another operation holds VM %d", f.VMID)
+	return refusedBy(CheckLock, &proxmox.LockedError{Kind: guestconfig.KindVM, VMID: f.VMID, Node: f.Node, Lock: lock}, "another operation holds VM %d", f.VMID)
 }
 
 // checkPrecondition refuses where a condition does not hold or cannot be told.
@@ -144,9 +145,9 @@ func fenceStop(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before
 }
 
 // beforeStop notes what runs, and makes the checks that only a stop needs.
-func beforeStop(ctx context.Context, c *proxmox.Client, f Request, config *proxmox.GuestConfig, a proxmox.Activity) (Before, error) {
+func beforeStop(ctx context.Context, c *proxmox.Client, f Request, config *guestconfig.Config, a proxmox.Activity) (Before, error) {
 	status := a.Status
-	ha, err := haOf(ctx, c, status, proxmox.KindVM)
+	ha, err := haOf(ctx, c, status, guestconfig.KindVM)
 	if err != nil && f.RequireDurable {
 		return Before{}, refusedBy(CheckHA, err, "HA manages VM %d, and its requested state cannot be read", f.VMID)
 	}
@@ -158,7 +159,7 @@ func beforeStop(ctx context.Context, c *proxmox.Client, f Request, config *proxm
 	}
 	var before Before
 	if ran(ha, a.Power != proxmox.StatusStopped) {
-		before.Guests = []Guest{{Kind: proxmox.KindVM, VMID: f.VMID, HA: ha.Requested}}
+		before.Guests = []Guest{{Kind: guestconfig.KindVM, VMID: f.VMID, HA: ha.Requested}}
 	}
 	f.tellWanted(before)
 	return before, nil
@@ -166,7 +167,7 @@ func beforeStop(ctx context.Context, c *proxmox.Client, f Request, config *proxm
 
 // haOf is what the manager is asked for about a guest whose status was read, the
 // zero value where it does not manage it.
-func haOf(ctx context.Context, c *proxmox.Client, status proxmox.GuestStatus, kind proxmox.Kind) (proxmox.HAResource, error) {
+func haOf(ctx context.Context, c *proxmox.Client, status proxmox.GuestStatus, kind guestconfig.Kind) (proxmox.HAResource, error) {
 	if !status.HA.Managed {
 		return proxmox.HAResource{}, nil
 	}
@@ -175,7 +176,7 @@ func haOf(ctx context.Context, c *proxmox.Client, status proxmox.GuestStatus, ki
 }
 
 // startsOnBoot reports whether a node that boots starts the guest.
-func startsOnBoot(config *proxmox.GuestConfig) bool {
+func startsOnBoot(config *guestconfig.Config) bool {
 	return config.Get("onboot") == "1" || config.Wanted("onboot") == "1"
 }
 
@@ -254,7 +255,7 @@ func stopped(ctx context.Context, c *proxmox.Client, f Request, seen *proxmox.Ac
 	proof.check(CheckStopped, !a.Status.IsUp(), Lapsed, "VM %d runs on %s", f.VMID, config.Node)
 	proof.judgeOperation(a)
 	proof.check(CheckOnBoot, !startsOnBoot(config), Transient, "VM %d has onboot set: it starts again with its node", f.VMID)
-	settled = proveHA(ctx, c, a.Status, proxmox.KindVM, proof)
+	settled = proveHA(ctx, c, a.Status, guestconfig.KindVM, proof)
 	return proof, settled && !a.Status.IsUp() && !isAwaited(a), nil
 }
 
@@ -270,7 +271,7 @@ func noStatus(f Request, err error, proof *Proof) error {
 
 // lookFor finds the VM wherever it is now. Without a configuration there is
 // nothing left to look at, and the proof says why.
-func lookFor(ctx context.Context, c *proxmox.Client, f Request, proof *Proof) (*proxmox.GuestConfig, error) {
+func lookFor(ctx context.Context, c *proxmox.Client, f Request, proof *Proof) (*guestconfig.Config, error) {
 	s, err := c.Gate.Look(ctx, f.guest())
 	if err != nil {
 		return nil, err
@@ -309,7 +310,7 @@ func proveLeft(ctx context.Context, c *proxmox.Client, f Request, proof *Proof) 
 
 // proveHA judges whether HA leaves a guest stopped, and reports whether it has
 // settled.
-func proveHA(ctx context.Context, c *proxmox.Client, status proxmox.GuestStatus, kind proxmox.Kind, proof *Proof) (settled bool) {
+func proveHA(ctx context.Context, c *proxmox.Client, status proxmox.GuestStatus, kind guestconfig.Kind, proof *Proof) (settled bool) {
 	if !status.HA.Managed {
 		proof.Checks[CheckHA] = true
 		return true
@@ -323,7 +324,7 @@ func proveHA(ctx context.Context, c *proxmox.Client, status proxmox.GuestStatus,
 }
 
 // judgeHA notes what HA would do, and reports whether it has settled.
-func (p *Proof) judgeHA(kind proxmox.Kind, vmid int, ha proxmox.HAResource) (settled bool) {
+func (p *Proof) judgeHA(kind guestconfig.Kind, vmid int, ha proxmox.HAResource) (settled bool) {
 	switch {
 	case ha.WantsUp():
 		p.check(CheckHA, false, Transient, "HA wants %s %d started", kind, vmid)

@@ -16,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
 func running(guests []nodeGuest) []nodeGuest {
@@ -295,7 +296,7 @@ func (n *nodeFence) forget(vmid int) {
 func (n *nodeFence) stop(ctx context.Context, guests []nodeGuest) {
 	var done int
 	_ = each(ctx, guests, fencedAtOnce(n.c), func(ctx context.Context, _ int, g nodeGuest) error {
-		err := n.c.Heavy(ctx, proxmox.Site{Node: n.f.Node}, func(ctx context.Context) error { return n.shutDownGuest(ctx, g) })
+		err := n.c.Heavy(ctx, limiter.Site{Node: n.f.Node}, func(ctx context.Context) error { return n.shutDownGuest(ctx, g) })
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		delete(n.failed, g.VMID)

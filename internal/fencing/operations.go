@@ -6,13 +6,14 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // nodeGuest is a guest in its node's list, with the operation that works on it.
 type nodeGuest struct {
 	proxmox.GuestStatus
 
-	kind     proxmox.Kind
+	kind     guestconfig.Kind
 	activity proxmox.Activity
 }
 
@@ -25,7 +26,7 @@ func nodeGuests(ctx context.Context, c *proxmox.Client, node string) ([]nodeGues
 		return nil, err
 	}
 	var all []nodeGuest
-	for _, kind := range []proxmox.Kind{proxmox.KindVM, proxmox.KindContainer} {
+	for _, kind := range []guestconfig.Kind{guestconfig.KindVM, guestconfig.KindContainer} {
 		guests, err := c.Guests(kind).List(ctx, node)
 		if err != nil {
 			return nil, err

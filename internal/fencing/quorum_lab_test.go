@@ -9,6 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -80,7 +81,7 @@ func TestNothingIsProvenWithoutQuorum(t *testing.T) {
 			if look, err := either.Inspect(t.Context(), made); err != nil || look.Standing != proxmox.Ours {
 				t.Errorf("a guest made since, with another endpoint: %v (%v)", look.Standing, err)
 			}
-			if found, err := cut.FindByUID(t.Context(), proxmox.KindVM, pvetest.UIDA); !apierrors.IsNoQuorum(err) {
+			if found, err := cut.FindByUID(t.Context(), guestconfig.KindVM, pvetest.UIDA); !apierrors.IsNoQuorum(err) {
 				t.Errorf("by its uid, through the cut node: %v (%v)", found, err)
 			}
 			if err := cut.Pools.Create(t.Context(), "late", ""); !apierrors.IsNoQuorum(err) {

@@ -7,6 +7,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // Unfence brings back what a fence took: it starts the guests that ran before,
@@ -40,7 +41,7 @@ func unfenceGuest(ctx context.Context, c *proxmox.Client, f Request, permit prox
 		return err
 	}
 	f.tell("starting VM %d on %s", f.VMID, permit.Config().Node)
-	return startAgain(ctx, c, proxmox.KindVM, func(ctx context.Context) (proxmox.PowerPermission, string, error) {
+	return startAgain(ctx, c, guestconfig.KindVM, func(ctx context.Context) (proxmox.PowerPermission, string, error) {
 		permit, err := permitUnfence(ctx, c, f, before)
 		if err != nil {
 			return nil, "", err
@@ -107,7 +108,7 @@ func online(s proxmox.ClusterStatus, node string) bool {
 // startAgain starts a guest and waits until it runs. A start of what HA manages is
 // only a request, and is made again where the manager has let too much time go by:
 // a stop that was asked of it before may have undone the first.
-func startAgain(ctx context.Context, c *proxmox.Client, kind proxmox.Kind, permit func(context.Context) (proxmox.PowerPermission, string, error), vmid int) error {
+func startAgain(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind, permit func(context.Context) (proxmox.PowerPermission, string, error), vmid int) error {
 	return c.Retry(ctx, func() (again bool, _ error) {
 		for {
 			p, node, err := permit(ctx)
@@ -123,7 +124,7 @@ func startAgain(ctx context.Context, c *proxmox.Client, kind proxmox.Kind, permi
 }
 
 // startOnce asks for a start and waits for it, for a while.
-func startOnce(ctx context.Context, c *proxmox.Client, kind proxmox.Kind, p proxmox.PowerPermission, node string, vmid int) (running bool, err error) {
+func startOnce(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind, p proxmox.PowerPermission, node string, vmid int) (running bool, err error) {
 	upid, err := c.Guests(kind).Start(ctx, p)
 	if err == nil {
 		_, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{})
@@ -140,7 +141,7 @@ func startOnce(ctx context.Context, c *proxmox.Client, kind proxmox.Kind, p prox
 // awaitStarted waits until a guest runs that was asked to start, for a while. One
 // that HA manages and that runs at once may still be stopped, by what the manager
 // was asked for before: it has to be running when that would have shown.
-func awaitStarted(ctx context.Context, c *proxmox.Client, kind proxmox.Kind, node string, vmid int) (running bool, err error) {
+func awaitStarted(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind, node string, vmid int) (running bool, err error) {
 	asked, steady := c.Clock.Now(), true
 	for {
 		status, err := c.Guests(kind).Status(ctx, node, vmid)

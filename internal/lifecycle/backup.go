@@ -6,13 +6,14 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
 // BackUp backs up a guest, and returns the backup's volume id. PVE lets the backups of a node
 // wait for each other.
 func BackUp(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r proxmox.BackupRequest, progress func(string)) (string, error) {
 	var node string
-	_, err := performAt(ctx, c, proxmox.Site{Node: guest.Node, Storages: []string{r.Storage}}, guest, nil, func(own *proxmox.Owned) error {
+	_, err := performAt(ctx, c, limiter.Site{Node: guest.Node, Storages: []string{r.Storage}}, guest, nil, func(own *proxmox.Owned) error {
 		node = own.Node()
 		return runOnce(ctx, c, own, "vzdump", progress, func(own *proxmox.Owned) (codec.UPID, error) {
 			return c.Guests(guest.GuestKind()).BackUp(ctx, own, r)

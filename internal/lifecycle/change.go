@@ -10,6 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // Configure changes a guest's configuration. build is given what the gate read
@@ -17,7 +18,7 @@ import (
 // change makes no call. A change that PVE refuses on a running guest would stay
 // pending all the same: what it left is reverted. It returns what the gate read
 // before the change.
-func Configure(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, build func(*proxmox.GuestConfig) (proxmox.ConfigUpdate, error)) (*proxmox.GuestConfig, error) {
+func Configure(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, build func(*guestconfig.Config) (proxmox.ConfigUpdate, error)) (*guestconfig.Config, error) {
 	var tried proxmox.ConfigUpdate
 	before, err := perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
 		update, err := build(own.Config())
@@ -31,7 +32,7 @@ func Configure(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own 
 }
 
 // revertRejected returns the error of a change, after it has reverted what a rejection left pending.
-func revertRejected(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, before *proxmox.GuestConfig, tried proxmox.ConfigUpdate, err error) error {
+func revertRejected(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, before *guestconfig.Config, tried proxmox.ConfigUpdate, err error) error {
 	var refused *apierrors.Error
 	var failed *apierrors.TaskError
 	if !errors.As(err, &refused) && !errors.As(err, &failed) || before == nil || ctx.Err() != nil {
@@ -43,7 +44,7 @@ func revertRejected(ctx context.Context, c *proxmox.Client, guest proxmox.Guest,
 // write makes one change. One that creates or deletes a VM's volume runs as a task: outside a
 // task ZFS times out after 10 seconds, and the API after 30.
 func write(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, update proxmox.ConfigUpdate) error {
-	if guest.GuestKind() == proxmox.KindContainer || !needsStorage(own.Config(), update) {
+	if guest.GuestKind() == guestconfig.KindContainer || !needsStorage(own.Config(), update) {
 		return c.Guests(guest.GuestKind()).Update(ctx, own, update)
 	}
 	if err := checkImportSources(ctx, c, own.Node(), update.Set); err != nil {
@@ -62,14 +63,14 @@ var newVolume = regexp.MustCompile(`:(\d+(\.\d+)?|cloudinit)$`)
 
 // needsStorage reports whether a change creates or deletes a volume. Proxmox VE deletes that of a
 // cloud-init drive when the drive is removed or replaced.
-func needsStorage(config *proxmox.GuestConfig, u proxmox.ConfigUpdate) bool {
+func needsStorage(config *guestconfig.Config, u proxmox.ConfigUpdate) bool {
 	drives := config.CDROMs()
 	for slot, value := range u.Set {
-		if proxmox.VolumeSlots.Has(slot) && newVolume.MatchString(codec.VolumeIn(value)) || drives[slot].IsCloudInit() {
+		if guestconfig.VolumeSlots.Has(slot) && newVolume.MatchString(codec.VolumeIn(value)) || drives[slot].IsCloudInit() {
 			return true
 		}
 	}
-	return slices.ContainsFunc(u.Delete, func(slot string) bool { return proxmox.UnusedSlots.Has(slot) || drives[slot].IsCloudInit() })
+	return slices.ContainsFunc(u.Delete, func(slot string) bool { return guestconfig.UnusedSlots.Has(slot) || drives[slot].IsCloudInit() })
 }
 
 func empty(u proxmox.ConfigUpdate) bool {
@@ -77,7 +78,7 @@ func empty(u proxmox.ConfigUpdate) bool {
 }
 
 // revert drops what a refused change has left pending and was not before.
-func revert(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, before *proxmox.GuestConfig, tried proxmox.ConfigUpdate) error {
+func revert(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, before *guestconfig.Config, tried proxmox.ConfigUpdate) error {
 	var left, made []string
 	_, err := perform(ctx, c, guest, nil, func(own *proxmox.Owned) error {
 		left = nil
@@ -102,7 +103,7 @@ func revert(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, before 
 // Grow makes a volume as large as asked. One of that size is left alone; a
 // larger one is refused before any call that changes something. It returns what
 // the gate read before.
-func Grow(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, slot string, size codec.Size, progress func(line string)) (*proxmox.GuestConfig, error) {
+func Grow(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, slot string, size codec.Size, progress func(line string)) (*guestconfig.Config, error) {
 	return perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
 		has, ok := own.Config().SizeOf(slot)
 		switch {
@@ -137,11 +138,11 @@ func RegenerateCloudInit(ctx context.Context, c *proxmox.Client, guest proxmox.G
 
 // newVolumes are the volumes of disks that wait to be plugged in and are in none
 // of the slots of before: a refused change has just made them.
-func newVolumes(before, config *proxmox.GuestConfig, keys []string) []string {
+func newVolumes(before, config *guestconfig.Config, keys []string) []string {
 	var volumes []string
 	for _, key := range keys {
 		value, pending := config.Pending[key]
-		if !pending || !proxmox.DiskSlots.Has(key) || before.Get(key) != "" {
+		if !pending || !guestconfig.DiskSlots.Has(key) || before.Get(key) != "" {
 			continue
 		}
 		if disk, err := codec.ParseDisk(value); err == nil && !disk.IsCDROM() && disk.Storage() != "" && !names(before, disk.Volume) {
@@ -152,7 +153,7 @@ func newVolumes(before, config *proxmox.GuestConfig, keys []string) []string {
 }
 
 // names reports whether a configuration names a volume anywhere.
-func names(c *proxmox.GuestConfig, volume string) bool {
+func names(c *guestconfig.Config, volume string) bool {
 	for _, values := range []map[string]string{c.Current, c.Pending} {
 		for _, value := range values {
 			if disk, err := codec.ParseDisk(value); err == nil && disk.Volume == volume {

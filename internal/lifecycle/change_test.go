@@ -10,6 +10,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
@@ -18,8 +19,8 @@ const (
 	startCall = "POST /nodes/pve1/qemu/10000/status/start"
 )
 
-func fixed(u proxmox.ConfigUpdate) func(*proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
-	return func(*proxmox.GuestConfig) (proxmox.ConfigUpdate, error) { return u, nil }
+func fixed(u proxmox.ConfigUpdate) func(*guestconfig.Config) (proxmox.ConfigUpdate, error) {
+	return func(*guestconfig.Config) (proxmox.ConfigUpdate, error) { return u, nil }
 }
 
 func TestConfigure(t *testing.T) {
@@ -39,7 +40,7 @@ func TestConfigure(t *testing.T) {
 	for name, list := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			read, err := Configure(t.Context(), script(t, list...), ourGuest(), nil, func(c *proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
+			read, err := Configure(t.Context(), script(t, list...), ourGuest(), nil, func(c *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 				cores := "2"
 				if c.Get("cores") != "" {
 					cores = "9"
@@ -83,7 +84,7 @@ func TestConfigureMakesNoCallWithoutAChange(t *testing.T) {
 	}
 	refusal := errors.New("no such slot")
 	_, err = Configure(t.Context(), script(t, pvetest.OursHere), ourGuest(), nil,
-		func(*proxmox.GuestConfig) (proxmox.ConfigUpdate, error) { return proxmox.ConfigUpdate{}, refusal })
+		func(*guestconfig.Config) (proxmox.ConfigUpdate, error) { return proxmox.ConfigUpdate{}, refusal })
 	if !errors.Is(err, refusal) {
 		t.Errorf("got %v", err)
 	}

@@ -10,6 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // PowerVerb is a command about a VM's power.
@@ -51,7 +52,7 @@ type PowerCommand struct {
 
 // guest is the VM that the command is for.
 func (p PowerCommand) guest() proxmox.Guest {
-	return proxmox.Guest{Kind: proxmox.KindVM, VMID: p.VMID, UID: p.UID}
+	return proxmox.Guest{Kind: guestconfig.KindVM, VMID: p.VMID, UID: p.UID}
 }
 
 func (p PowerCommand) tell(format string, a ...any) {
@@ -92,7 +93,7 @@ func Command(ctx context.Context, c *proxmox.Client, p PowerCommand) error {
 	if permit.Config().Template() {
 		return &UnfitError{Command: string(p.Verb), Never: true, Reason: fmt.Sprintf("VM %d is a template, which never runs", p.VMID)}
 	}
-	a, err := p.awaitIdle(ctx, c, proxmox.Guest{Kind: proxmox.KindVM, VMID: p.VMID, Node: permit.Config().Node})
+	a, err := p.awaitIdle(ctx, c, proxmox.Guest{Kind: guestconfig.KindVM, VMID: p.VMID, Node: permit.Config().Node})
 	if err != nil || a.Operation != "" {
 		return err
 	}
@@ -159,7 +160,7 @@ func obey(ctx context.Context, c *proxmox.Client, p PowerCommand, permit proxmox
 		})
 	}
 	marker, _ := permit.Config().Marker()
-	guest := proxmox.Guest{Kind: proxmox.KindVM, VMID: p.VMID, Node: permit.Config().Node, UID: marker.UID}
+	guest := proxmox.Guest{Kind: guestconfig.KindVM, VMID: p.VMID, Node: permit.Config().Node, UID: marker.UID}
 	own, _ := permit.(*proxmox.Owned)
 	return obeyOwn(ctx, c, guest, own, p)
 }
@@ -242,7 +243,7 @@ func CommandContainer(ctx context.Context, c *proxmox.Client, p PowerCommand) er
 	if p.Verb == VerbPause || p.Verb == VerbResume {
 		return &UnfitError{Command: string(p.Verb), Reason: ErrNoPause.Error()}
 	}
-	guest, err := marked(ctx, c, proxmox.KindContainer, p.VMID, p.UID)
+	guest, err := marked(ctx, c, guestconfig.KindContainer, p.VMID, p.UID)
 	if err != nil {
 		return err
 	}

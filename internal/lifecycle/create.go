@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // Creation never adopts a guest and never loses one.
@@ -33,8 +34,8 @@ const lookPause = time.Second
 
 // CloneSpec asks for a new guest, a clone of another one.
 type CloneSpec struct {
-	// Kind is [proxmox.KindVM] when it is empty.
-	Kind proxmox.Kind
+	// Kind is [guestconfig.KindVM] when it is empty.
+	Kind guestconfig.Kind
 	// TemplateNode is where the template is. Template, its vmid, has to be
 	// outside the client's range.
 	TemplateNode string
@@ -86,7 +87,7 @@ type Created struct {
 // UnfinishedError says that an earlier run began a guest of this name and did
 // not finish it. A second one would make the first an orphan.
 type UnfinishedError struct {
-	Kind       proxmox.Kind
+	Kind       guestconfig.Kind
 	VMID       int
 	Node, Name string
 	UID        string
@@ -109,8 +110,8 @@ func CreateClone(ctx context.Context, c *proxmox.Client, s CloneSpec) (Created, 
 	if bounds := c.VMIDRange(); bounds.Contains(s.Template) {
 		return Created{}, fmt.Errorf("template %d is inside the range of guest ids %s, which is reserved for guests that the provider creates", s.Template, bounds)
 	}
-	kind, capability := proxmox.KindVM, "vm.create"
-	if s.Kind == proxmox.KindContainer {
+	kind, capability := guestconfig.KindVM, "vm.create"
+	if s.Kind == guestconfig.KindContainer {
 		kind, capability = s.Kind, "container.clone"
 	}
 	o := order{
@@ -126,7 +127,7 @@ func CreateClone(ctx context.Context, c *proxmox.Client, s CloneSpec) (Created, 
 		},
 	}
 	if s.Storage != "" {
-		o.scope[map[proxmox.Kind]string{proxmox.KindVM: "images", proxmox.KindContainer: "rootdir"}[kind]] = []string{s.Storage}
+		o.scope[map[guestconfig.Kind]string{guestconfig.KindVM: "images", guestconfig.KindContainer: "rootdir"}[kind]] = []string{s.Storage}
 	}
 	return carryOut(ctx, c, o)
 }
@@ -164,7 +165,7 @@ type ContainerSpec struct {
 // says "creating" until the caller's last configuration write.
 func CreateContainer(ctx context.Context, c *proxmox.Client, s ContainerSpec) (Created, error) {
 	o := order{
-		kind: proxmox.KindContainer, node: s.Node, taskNode: s.Node, name: s.Name, description: s.Description,
+		kind: guestconfig.KindContainer, node: s.Node, taskNode: s.Node, name: s.Name, description: s.Description,
 		uid: s.UID, source: s.Source, rests: s.Rests, vmid: s.VMID, pool: s.Pool, progress: s.Progress,
 		what: "unpack " + s.Template + " to", capability: "container.create", scope: privileges.Scope{},
 		call: func(ctx context.Context, vmid int, description string) (codec.UPID, error) {
@@ -180,7 +181,7 @@ func CreateContainer(ctx context.Context, c *proxmox.Client, s ContainerSpec) (C
 		},
 	}
 	for slot, value := range s.Settings {
-		if proxmox.IsMount(slot) {
+		if guestconfig.IsMount(slot) {
 			o.storages = append(o.storages, codec.ParseMount(value).Storage())
 		}
 	}
@@ -193,7 +194,7 @@ func CreateContainer(ctx context.Context, c *proxmox.Client, s ContainerSpec) (C
 
 // order is the making of one guest, of whatever kind and by whatever call.
 type order struct {
-	kind proxmox.Kind
+	kind guestconfig.Kind
 	// node is where the guest is to be, taskNode where the task runs that makes it.
 	node, taskNode string
 	// storages are those that the task writes to.

@@ -9,6 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
@@ -130,7 +131,7 @@ func TestCreateCloneLostAnswerInDoubt(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			created, err := CreateClone(ctx, script(t, list(cancel)...), webSpec())
-			want := proxmox.Guest{Kind: proxmox.KindVM, VMID: 10000, Node: "pve1", UID: pvetest.UIDA}
+			want := proxmox.Guest{Kind: guestconfig.KindVM, VMID: 10000, Node: "pve1", UID: pvetest.UIDA}
 			if err == nil || created.Guest != want || !strings.Contains(err.Error(), "VM 10000") {
 				t.Fatalf("got %+v, %v; want %+v beside an error", created.Guest, err, want)
 			}
@@ -149,7 +150,7 @@ func TestResumeClone(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	guest := proxmox.Guest{Kind: proxmox.KindVM, VMID: 10000, Node: "pve1", UID: pvetest.UIDA}
+	guest := proxmox.Guest{Kind: guestconfig.KindVM, VMID: 10000, Node: "pve1", UID: pvetest.UIDA}
 	gone := pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(500, pvetest.NotHere), pvetest.On(pvetest.ListGuests).Data(nil), pvetest.On(pvetest.ProveAbsence).Data("10000"))
 	status := pvetest.On("GET /nodes/pve1/tasks/" + cloneUPID + "/status")
 	tests := map[string]struct {

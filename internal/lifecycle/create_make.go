@@ -14,6 +14,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
 // making is an order being carried out, over as many ids as it takes.
@@ -91,7 +93,7 @@ func (k *making) ask(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return k.c.Heavy(ctx, proxmox.Site{Node: k.taskNode, Storages: k.storages}, func(ctx context.Context) error { return k.askNow(ctx, description) })
+	return k.c.Heavy(ctx, limiter.Site{Node: k.taskNode, Storages: k.storages}, func(ctx context.Context) error { return k.askNow(ctx, description) })
 }
 
 func (k *making) askNow(ctx context.Context, description string) error {
@@ -204,7 +206,7 @@ func (k *making) leftover(cause error) (outcome, error) {
 // remains tells of the stub that PVE writes before it starts the worker, and leaves
 // behind for ever where that fails. Its lock keeps any token from destroying it.
 func (k *making) remains(s proxmox.Sight) string {
-	tool := map[proxmox.Kind]string{proxmox.KindVM: "qm", proxmox.KindContainer: "pct"}[k.kind]
+	tool := map[guestconfig.Kind]string{guestconfig.KindVM: "qm", guestconfig.KindContainer: "pct"}[k.kind]
 	return fmt.Sprintf("Proxmox VE failed to create %[1]s %[2]d, and has left an empty entry that is locked: to remove it, run \"%[3]s unlock %[2]d && %[3]s "+
 		"destroy %[2]d\" on node %[4]s", k.kind, k.tried, tool, s.Node())
 }

@@ -9,11 +9,12 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // RestoreSpec asks for a new guest that is made from a backup.
 type RestoreSpec struct {
-	Kind proxmox.Kind
+	Kind guestconfig.Kind
 	Node string
 	// Archive is a volume of the content "backup" that the node can read.
 	Archive string
@@ -45,7 +46,7 @@ func Restore(ctx context.Context, c *proxmox.Client, s RestoreSpec) (Created, er
 		},
 	}
 	content := "images"
-	if s.Kind == proxmox.KindContainer {
+	if s.Kind == guestconfig.KindContainer {
 		o.capability, content = "container.restore", "rootdir"
 	}
 	if s.Storage != "" {
@@ -65,7 +66,7 @@ func Restore(ctx context.Context, c *proxmox.Client, s RestoreSpec) (Created, er
 func (k *making) clear(ctx context.Context, s proxmox.Sight, cause error) proxmox.Sight {
 	var failed *apierrors.TaskError
 	isLeft := s.Standing() == proxmox.Unreadable || s.Standing() == proxmox.Stub && s.Config().IsBlank()
-	if !k.restores || k.kind != proxmox.KindVM || !k.begun || !errors.As(cause, &failed) || !isLeft {
+	if !k.restores || k.kind != guestconfig.KindVM || !k.begun || !errors.As(cause, &failed) || !isLeft {
 		return s
 	}
 	err := k.c.Claim(ctx, k.guest())

@@ -10,6 +10,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // settle waits for what is being cloned in the range by other processes and has
@@ -144,13 +145,13 @@ func mayBeNamed(ctx context.Context, c *proxmox.Client, guest proxmox.Resource, 
 }
 
 // placeholder is what a node's list calls a guest without a name.
-func placeholder(kind proxmox.Kind, vmid int) string {
-	return map[proxmox.Kind]string{proxmox.KindVM: "VM ", proxmox.KindContainer: "CT"}[kind] + strconv.Itoa(vmid)
+func placeholder(kind guestconfig.Kind, vmid int) string {
+	return map[guestconfig.Kind]string{guestconfig.KindVM: "VM ", guestconfig.KindContainer: "CT"}[kind] + strconv.Itoa(vmid)
 }
 
 // unnamed reports whether the cluster's list has no name of a guest's own.
 func unnamed(guest proxmox.Resource) bool {
-	return guest.Name == "" || guest.Name == placeholder(proxmox.Kind(guest.Type), guest.VMID)
+	return guest.Name == "" || guest.Name == placeholder(guestconfig.Kind(guest.Type), guest.VMID)
 }
 
 // examine looks at one candidate. It is undecided while a running clone may
@@ -212,7 +213,7 @@ func appendNew(list []string, text string) []string {
 // change.
 const Reopened = "changing"
 
-func (s *settling) judge(config *proxmox.GuestConfig) (undecided bool, _ error) {
+func (s *settling) judge(config *guestconfig.Config) (undecided bool, _ error) {
 	name := config.Name()
 	marker, marked := config.Marker()
 	if marked && marker.Creating && !WasFinished(marker) && name == s.name {

@@ -8,6 +8,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
@@ -57,7 +58,7 @@ func TestCreateCloneFindsUnfinished(t *testing.T) {
 			if !errors.As(err, &found) || created.Guest != (proxmox.Guest{}) {
 				t.Fatalf("got %+v, %v; want an UnfinishedError", created, err)
 			}
-			if *found != (UnfinishedError{Kind: proxmox.KindVM, VMID: 10005, Node: "pve1", Name: "web", UID: pvetest.UIDB}) {
+			if *found != (UnfinishedError{Kind: guestconfig.KindVM, VMID: 10005, Node: "pve1", Name: "web", UID: pvetest.UIDB}) {
 				t.Errorf("found %+v", found)
 			}
 			for _, part := range []string{`VM 10005 "web" on pve1`, "import it", "destroy it"} {

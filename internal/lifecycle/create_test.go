@@ -10,6 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
@@ -288,7 +289,7 @@ func TestCreateCloneInterrupted(t *testing.T) {
 			if !errors.As(err, &interrupted) || !errors.Is(err, context.Canceled) || interrupted.UPID.String() != cloneUPID {
 				t.Fatalf("got %v, want an interruption with the task", err)
 			}
-			want := proxmox.Guest{Kind: proxmox.KindVM, VMID: 10000, Node: "pve1", UID: pvetest.UIDA}
+			want := proxmox.Guest{Kind: guestconfig.KindVM, VMID: 10000, Node: "pve1", UID: pvetest.UIDA}
 			if created.Guest != want || !strings.Contains(err.Error(), `VM 10000 "web" on pve1`) {
 				t.Errorf("got %+v (%v), want %+v", created.Guest, err, want)
 			}

@@ -8,6 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // VMSpec asks for a new VM that is no clone.
@@ -35,7 +36,7 @@ type VMSpec struct {
 // there, and removes them when one cannot be made.
 func CreateVM(ctx context.Context, c *proxmox.Client, s VMSpec) (Created, error) {
 	o := order{
-		kind: proxmox.KindVM, node: s.Node, taskNode: s.Node, storages: storagesOf(s.Settings),
+		kind: guestconfig.KindVM, node: s.Node, taskNode: s.Node, storages: storagesOf(s.Settings),
 		name: s.Name, description: s.Description, uid: s.UID, vmid: s.VMID, pool: s.Pool, progress: s.Progress,
 		what: "make", capability: "vm.create-without-template", scope: privileges.Scope{},
 		call: func(ctx context.Context, vmid int, description string) (codec.UPID, error) {
@@ -59,7 +60,7 @@ func CreateVM(ctx context.Context, c *proxmox.Client, s VMSpec) (Created, error)
 func storagesOf(settings map[string]string) []string {
 	var storages []string
 	for _, slot := range slices.Sorted(maps.Keys(settings)) {
-		if !proxmox.VolumeSlots.Has(slot) {
+		if !guestconfig.VolumeSlots.Has(slot) {
 			continue
 		}
 		disk, err := codec.ParseDisk(settings[slot])

@@ -8,6 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -134,7 +135,7 @@ func TestConfigureImports(t *testing.T) {
 	created, err := CreateVM(t.Context(), c, spec)
 	pvetest.NoError(t, err)
 	for image, fails := range map[string]bool{"absent.qcow2": true, "debian-13-genericcloud-amd64.qcow2": false} {
-		_, err := Configure(t.Context(), c, created.Guest, nil, func(*proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
+		_, err := Configure(t.Context(), c, created.Guest, nil, func(*guestconfig.Config) (proxmox.ConfigUpdate, error) {
 			return proxmox.ConfigUpdate{Set: map[string]string{"scsi1": "local-lvm:0,import-from=local:import/" + image}}, nil
 		})
 		if (err != nil) != fails {

@@ -6,11 +6,12 @@ import (
 	"slices"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // DeleteVolumes removes disks from a VM and deletes their volumes. slots picks them from the
 // configuration that the gate read; none makes no call.
-func DeleteVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, slots func(*proxmox.GuestConfig) []string) error {
+func DeleteVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, slots func(*guestconfig.Config) []string) error {
 	var tried proxmox.ConfigUpdate
 	before, err := perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
 		if tried.Delete = slots(own.Config()); len(tried.Delete) == 0 {
@@ -35,8 +36,8 @@ func deleteVolumes(ctx context.Context, c *proxmox.Client, own *proxmox.Owned, u
 }
 
 // UnusedSlotsOf picks the unused slots that hold some volumes, for [DeleteVolumes].
-func UnusedSlotsOf(volids ...string) func(*proxmox.GuestConfig) []string {
-	return func(config *proxmox.GuestConfig) []string {
+func UnusedSlotsOf(volids ...string) func(*guestconfig.Config) []string {
+	return func(config *guestconfig.Config) []string {
 		unused := config.Unused()
 		return slices.DeleteFunc(slices.Sorted(maps.Keys(unused)), func(slot string) bool { return !slices.Contains(volids, unused[slot].Volume) })
 	}

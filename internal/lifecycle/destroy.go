@@ -9,6 +9,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
 // DestroyOptions is how to destroy a guest.
@@ -28,7 +30,7 @@ type DestroyOptions struct {
 	Task codec.UPID
 	// Check is asked right before each call that destroys, with what the gate
 	// read, and refuses by its error. It may be nil.
-	Check func(*proxmox.GuestConfig) error
+	Check func(*guestconfig.Config) error
 	// Progress receives the lines of the tasks' logs. It may be nil.
 	Progress func(line string)
 }
@@ -46,12 +48,12 @@ type Destroyed struct {
 var ErrProtected = errors.New("the guest is protected: set protection to off first")
 
 // protected reports whether PVE refuses to destroy a guest and to change its volumes.
-func protected(c *proxmox.GuestConfig) bool { return c.Get("protection") == "1" }
+func protected(c *guestconfig.Config) bool { return c.Get("protection") == "1" }
 
 // AbandonedError is a guest whose lock nobody will lift: the task that took it
 // is no more, as when its node restarted in the middle of a clone.
 type AbandonedError struct {
-	Kind proxmox.Kind
+	Kind guestconfig.Kind
 	VMID int
 	Node string
 	// Err says how the guest was found.
@@ -79,7 +81,7 @@ func Destroy(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o Dest
 		return Destroyed{}, err
 	}
 	err := c.Retry(ctx, func() (again bool, _ error) {
-		err := c.Heavy(ctx, proxmox.Site{Node: d.guest.Node}, d.try)
+		err := c.Heavy(ctx, limiter.Site{Node: d.guest.Node}, d.try)
 		if err == nil {
 			return false, nil
 		}
@@ -143,7 +145,7 @@ func (d *destruction) try(ctx context.Context) error {
 
 // mayDestroy refuses what PVE would refuse only in its task, or not at all.
 // PVE destroys a suspended guest, whose lock stays until it is resumed.
-func (d *destruction) mayDestroy(config *proxmox.GuestConfig) error {
+func (d *destruction) mayDestroy(config *guestconfig.Config) error {
 	if protected(config) {
 		return ErrProtected
 	}

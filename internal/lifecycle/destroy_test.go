@@ -9,6 +9,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
@@ -114,7 +115,7 @@ func TestDestroyRefuses(t *testing.T) {
 	unknown := errors.New("unknown disk unused0")
 	tests := map[string]struct {
 		steps []pvetest.Step
-		check func(*proxmox.GuestConfig) error
+		check func(*guestconfig.Config) error
 		want  string
 	}{
 		"protected":           {steps: pvetest.Steps(protected), want: "protected"},
@@ -125,11 +126,11 @@ func TestDestroyRefuses(t *testing.T) {
 		"managed by HA": {
 			steps: pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Fail(500, "unable to remove VM 10000 - used in HA resources and purge parameter not set.")), want: "HA",
 		},
-		"check": {steps: pvetest.Steps(pvetest.OursHere), check: func(*proxmox.GuestConfig) error { return unknown }, want: "unknown disk"},
+		"check": {steps: pvetest.Steps(pvetest.OursHere), check: func(*guestconfig.Config) error { return unknown }, want: "unknown disk"},
 		"check after the stop": {
 			steps: pvetest.Steps(pvetest.OursHere, pvetest.On(destroy).Fail(500, runs), pvetest.OursHere, ends(stopCall, stopUPID),
 				pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(ours, "unused0", "local:10000/x.raw"))),
-			check: func(c *proxmox.GuestConfig) error {
+			check: func(c *guestconfig.Config) error {
 				if c.Get("unused0") != "" {
 					return unknown
 				}
@@ -197,7 +198,7 @@ func TestDestroyHalfMade(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	guest := proxmox.Guest{Kind: proxmox.KindVM, VMID: 10000, Node: "pve1", UID: pvetest.UIDA}
+	guest := proxmox.Guest{Kind: guestconfig.KindVM, VMID: 10000, Node: "pve1", UID: pvetest.UIDA}
 	stub := pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig())
 	made := pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(pvetest.Creating)), ends(destroy, destroyUPID))
 	tests := map[string]struct {

@@ -10,6 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
@@ -48,7 +49,7 @@ func surrounded(t *testing.T, version string) (*ids, *proxmox.Client, proxmox.Gu
 		o.TokenID, o.TokenSecret = lab.Token("full")
 		o.Clock = pvetest.Hurry{}
 	})
-	guest := proxmox.Guest{Kind: proxmox.KindVM, Node: "pve1", VMID: 20000, UID: codec.NewUID()}
+	guest := proxmox.Guest{Kind: guestconfig.KindVM, Node: "pve1", VMID: 20000, UID: codec.NewUID()}
 	pvetest.NoError(t, lab.admin.CreateVM(t.Context(), "pve1", guest.VMID, byhand.Params{
 		"name": "web", "scsi0": "local-zfs:1", "description": codec.Marker{UID: guest.UID, VMID: guest.VMID}.String(),
 	}))

@@ -8,6 +8,8 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
 const (
@@ -130,7 +132,7 @@ var errBusy = errors.New("an operation works on the guest")
 // perform is [proxmox.Gate.PerformAt] for a change that depends on the guest's power state. It
 // waits for operations first, and makes no call where the wait ends for [idleWait.enough].
 func (w idleWait) perform(
-	ctx context.Context, c *proxmox.Client, at proxmox.Site, guest proxmox.Guest, own *proxmox.Owned, call func(*proxmox.Owned) error,
+	ctx context.Context, c *proxmox.Client, at limiter.Site, guest proxmox.Guest, own *proxmox.Owned, call func(*proxmox.Owned) error,
 ) (*proxmox.Owned, error) {
 	for {
 		used, err := c.Gate.PerformAt(ctx, at, guest, own, func(own *proxmox.Owned) error {
@@ -154,7 +156,7 @@ func (w idleWait) perform(
 }
 
 // checkIdle returns errBusy for a guest with an operation's lock or, with tasks, an operation's task.
-func checkIdle(ctx context.Context, c *proxmox.Client, config *proxmox.GuestConfig, tasks bool) (err error) {
+func checkIdle(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, tasks bool) (err error) {
 	var operations proxmox.Operations
 	if tasks && !proxmox.IsOperationLock(config.Lock()) {
 		operations, err = c.Operations(ctx, config.Node)
@@ -167,8 +169,8 @@ func checkIdle(ctx context.Context, c *proxmox.Client, config *proxmox.GuestConf
 
 // performIdle is performAt when no backup, migration or rollback works on the guest.
 func performIdle(
-	ctx context.Context, c *proxmox.Client, at proxmox.Site, guest proxmox.Guest, own *proxmox.Owned, progress func(string), call func(*proxmox.Owned) error,
-) (*proxmox.GuestConfig, error) {
+	ctx context.Context, c *proxmox.Client, at limiter.Site, guest proxmox.Guest, own *proxmox.Owned, progress func(string), call func(*proxmox.Owned) error,
+) (*guestconfig.Config, error) {
 	used, err := idleWait{tasks: true, progress: progress}.perform(ctx, c, at, guest, own, call)
 	return used.Config(), err
 }

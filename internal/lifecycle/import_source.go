@@ -8,6 +8,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // ImportSourceError says why a disk is not copied from another VM.
@@ -80,7 +81,7 @@ func checkImportSources(ctx context.Context, c *proxmox.Client, node string, set
 // importSource is the volume that a new disk is copied from, "" for none.
 func importSource(slot, value string) string {
 	disk, err := codec.ParseDisk(value)
-	if err != nil || !proxmox.VolumeSlots.Has(slot) {
+	if err != nil || !guestconfig.VolumeSlots.Has(slot) {
 		return ""
 	}
 	source, _ := disk.Get("import-from")

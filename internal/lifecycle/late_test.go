@@ -10,6 +10,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
@@ -52,7 +53,7 @@ func TestLateCallIsNotSent(t *testing.T) {
 		"change with a digest": {3 * time.Second, func(wait func()) []pvetest.Step {
 			return pvetest.Steps(pvetest.OursHere, refused(write).With("digest", "d1").And(wait), pvetest.On(write).With("digest", "d1").Data(nil))
 		}, func(c *proxmox.Client) error {
-			_, err := Configure(t.Context(), c, ourGuest(), nil, func(*proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
+			_, err := Configure(t.Context(), c, ourGuest(), nil, func(*guestconfig.Config) (proxmox.ConfigUpdate, error) {
 				return proxmox.ConfigUpdate{Set: map[string]string{"cores": "2"}}, nil
 			})
 			return err

@@ -12,15 +12,17 @@ import (
 	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
 // perform is [proxmox.Gate.Perform] for who wants to know what the gate read.
-func perform(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, call func(*proxmox.Owned) error) (*proxmox.GuestConfig, error) {
-	return performAt(ctx, c, proxmox.Site{}, guest, own, call)
+func perform(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, call func(*proxmox.Owned) error) (*guestconfig.Config, error) {
+	return performAt(ctx, c, limiter.Site{}, guest, own, call)
 }
 
 // performAt is the same for a heavy task.
-func performAt(ctx context.Context, c *proxmox.Client, at proxmox.Site, guest proxmox.Guest, own *proxmox.Owned, call func(*proxmox.Owned) error) (*proxmox.GuestConfig, error) {
+func performAt(ctx context.Context, c *proxmox.Client, at limiter.Site, guest proxmox.Guest, own *proxmox.Owned, call func(*proxmox.Owned) error) (*guestconfig.Config, error) {
 	used, err := c.Gate.PerformAt(ctx, at, guest, own, call)
 	return used.Config(), err
 }

@@ -8,15 +8,17 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
 // Migrate moves a guest to another node and waits: a VM that runs goes on running,
 // a container is restarted, also where the migration fails. A guest that is there is left alone. storage is for the
 // volumes that have to be copied, "" for the one of the same name there. It returns what
 // the gate read before.
-func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, target, storage string, o PowerOptions) (*proxmox.GuestConfig, error) {
+func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, target, storage string, o PowerOptions) (*guestconfig.Config, error) {
 	restarts := false
-	before, err := performIdle(ctx, c, proxmox.Site{Node: guest.Node}, guest, own, o.Progress, func(own *proxmox.Owned) error {
+	before, err := performIdle(ctx, c, limiter.Site{Node: guest.Node}, guest, own, o.Progress, func(own *proxmox.Owned) error {
 		if own.Node() == target {
 			return nil
 		}
@@ -25,7 +27,7 @@ func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 			return err
 		}
 		var upid codec.UPID
-		if guest.GuestKind() == proxmox.KindContainer {
+		if guest.GuestKind() == guestconfig.KindContainer {
 			restarts = restarts || status.Running()
 			upid, err = c.Containers.Migrate(ctx, own, target, storage, status.Running(), o.ShutdownTimeout)
 		} else {

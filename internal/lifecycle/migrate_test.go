@@ -8,6 +8,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
@@ -57,19 +58,19 @@ func TestHeldFor(t *testing.T) {
 	guest := proxmox.Guest{VMID: 10000, UID: pvetest.UIDA}
 	marker := "\n" + codec.Marker{UID: pvetest.UIDB, VMID: 10005}.String()
 	for name, test := range map[string]struct {
-		kind        proxmox.Kind
+		kind        guestconfig.Kind
 		description string
 		want        int
 	}{
-		"it does":              {proxmox.KindContainer, keepsLine(guest, false) + marker, 10000},
-		"of one that ran":      {proxmox.KindContainer, "text\n " + keepsLine(guest, true) + marker, 10000},
-		"a copy of its text":   {proxmox.KindContainer, keepsLine(guest, false), 0},
-		"a copy of its marker": {proxmox.KindContainer, keepsLine(guest, false) + "\n" + codec.Marker{UID: pvetest.UIDB, VMID: 10006}.String(), 0},
-		"no id":                {proxmox.KindContainer, keepsKey + pvetest.UIDA + "/x" + marker, 0},
-		"any other":            {proxmox.KindContainer, "text" + marker, 0},
-		"a VM":                 {proxmox.KindVM, keepsLine(guest, false) + marker, 0},
+		"it does":              {guestconfig.KindContainer, keepsLine(guest, false) + marker, 10000},
+		"of one that ran":      {guestconfig.KindContainer, "text\n " + keepsLine(guest, true) + marker, 10000},
+		"a copy of its text":   {guestconfig.KindContainer, keepsLine(guest, false), 0},
+		"a copy of its marker": {guestconfig.KindContainer, keepsLine(guest, false) + "\n" + codec.Marker{UID: pvetest.UIDB, VMID: 10006}.String(), 0},
+		"no id":                {guestconfig.KindContainer, keepsKey + pvetest.UIDA + "/x" + marker, 0},
+		"any other":            {guestconfig.KindContainer, "text" + marker, 0},
+		"a VM":                 {guestconfig.KindVM, keepsLine(guest, false) + marker, 0},
 	} {
-		config := &proxmox.GuestConfig{Kind: test.kind, Node: "pve1", VMID: 10005, Current: map[string]string{"description": test.description}}
+		config := &guestconfig.Config{Kind: test.kind, Node: "pve1", VMID: 10005, Current: map[string]string{"description": test.description}}
 		if vmid, holds := HoldsFor(config); vmid != test.want || holds != (test.want != 0) {
 			t.Errorf("%s: %d, %v", name, vmid, holds)
 		}

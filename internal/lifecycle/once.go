@@ -8,16 +8,17 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // Find finds a guest of ours, VM or container, by its id. uid is its marker's, "" for
 // whatever marker of ours it carries.
 func Find(ctx context.Context, c *proxmox.Client, vmid int, uid string) (proxmox.Guest, error) {
-	kind := proxmox.KindVM
+	kind := guestconfig.KindVM
 	_, err := c.Seek(ctx, func(ctx context.Context) (bool, error) {
 		listed, there, err := c.View.Guest(ctx, vmid)
 		if there {
-			kind = proxmox.Kind(listed.Type)
+			kind = guestconfig.Kind(listed.Type)
 		}
 		return there, err
 	})
@@ -28,7 +29,7 @@ func Find(ctx context.Context, c *proxmox.Client, vmid int, uid string) (proxmox
 }
 
 // marked is [proxmox.Gate.Marked], and refuses a guest with another uid.
-func marked(ctx context.Context, c *proxmox.Client, kind proxmox.Kind, vmid int, uid string) (proxmox.Guest, error) {
+func marked(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind, vmid int, uid string) (proxmox.Guest, error) {
 	guest, err := c.Gate.Marked(ctx, kind, vmid)
 	if err != nil || uid == "" || uid == guest.UID {
 		return guest, err

@@ -9,6 +9,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
 // PowerState is the power that a guest is wanted to have.
@@ -43,7 +45,7 @@ var ErrNoPause = errors.New("PVE suspends containers by checkpointing them with 
 // Power brings a guest to the power wanted. A guest that has it is left alone.
 // A backup, migration or rollback that could undo the change is waited for.
 // It returns what the gate read before the first call.
-func Power(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, want PowerState, o PowerOptions) (*proxmox.GuestConfig, error) {
+func Power(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, want PowerState, o PowerOptions) (*guestconfig.Config, error) {
 	o.wait = idleWait{tasks: want != PowerRunning, enough: hasPower(want)}
 	switch want {
 	case PowerRunning:
@@ -52,7 +54,7 @@ func Power(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *pro
 	case PowerStopped:
 		return stop(ctx, c, guest, own, o)
 	case PowerPaused:
-		if guest.GuestKind() == proxmox.KindContainer {
+		if guest.GuestKind() == guestconfig.KindContainer {
 			return nil, ErrNoPause
 		}
 		return pause(ctx, c, guest, own, o)
@@ -67,7 +69,7 @@ func command(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 	call func(context.Context, proxmox.PowerPermission) (codec.UPID, error),
 ) (*proxmox.Owned, error) {
 	o.wait.progress = o.Progress
-	return o.wait.perform(ctx, c, proxmox.Site{}, guest, own, func(own *proxmox.Owned) error {
+	return o.wait.perform(ctx, c, limiter.Site{}, guest, own, func(own *proxmox.Owned) error {
 		upid, err := call(ctx, own)
 		if err != nil {
 			return err
@@ -86,7 +88,7 @@ func start(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *pro
 	if !apierrors.IsRunning(err) {
 		return used, err
 	}
-	if guest.GuestKind() == proxmox.KindContainer {
+	if guest.GuestKind() == guestconfig.KindContainer {
 		return used, nil // Nothing pauses one.
 	}
 	status, err := c.VMs.Status(ctx, used.Node(), used.VMID())
@@ -109,7 +111,7 @@ func StartNew(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *
 
 // stop stops a guest. That a container is stopped already is an error of PVE's and
 // no error here.
-func stop(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, o PowerOptions) (*proxmox.GuestConfig, error) {
+func stop(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, o PowerOptions) (*guestconfig.Config, error) {
 	service := c.Guests(guest.GuestKind())
 	halt := service.Stop
 	if o.ShutdownTimeout > 0 {
@@ -124,7 +126,7 @@ func stop(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *prox
 	return used.Config(), err
 }
 
-func pause(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, o PowerOptions) (*proxmox.GuestConfig, error) {
+func pause(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, o PowerOptions) (*guestconfig.Config, error) {
 	if own == nil {
 		var err error
 		if own, err = c.Gate.Own(ctx, guest); err != nil {

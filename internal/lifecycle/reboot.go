@@ -7,10 +7,12 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
 // rebootTasks are the types of the tasks that reboot a guest.
-var rebootTasks = map[proxmox.Kind]string{proxmox.KindVM: "qmreboot", proxmox.KindContainer: "vzreboot"}
+var rebootTasks = map[guestconfig.Kind]string{guestconfig.KindVM: "qmreboot", guestconfig.KindContainer: "vzreboot"}
 
 // restartPatience is how long a guest may stay down before it is started here: PVE
 // starts it a second after its reboot's task has ended, once it has cleaned up.
@@ -23,7 +25,7 @@ const restartPatience = 15 * time.Second
 // A system that is still booting does not hear that it is to shut down, so that one that
 // has not done so in time is asked once more. It is not stopped hard: a run that is killed
 // between that and the start would leave it off.
-func Reboot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, o PowerOptions) (*proxmox.GuestConfig, error) {
+func Reboot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, o PowerOptions) (*guestconfig.Config, error) {
 	before, err := reboot(ctx, c, guest, own, false, o)
 	if apierrors.IsStillRunning(err) {
 		before, err = reboot(ctx, c, guest, nil, true, o)
@@ -41,9 +43,9 @@ func Reboot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *pr
 // shut down since.
 func reboot(
 	ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, asked bool, o PowerOptions,
-) (*proxmox.GuestConfig, error) {
+) (*guestconfig.Config, error) {
 	var lost time.Time
-	return performIdle(ctx, c, proxmox.Site{}, guest, own, o.Progress, func(own *proxmox.Owned) error {
+	return performIdle(ctx, c, limiter.Site{}, guest, own, o.Progress, func(own *proxmox.Owned) error {
 		if !lost.IsZero() {
 			if done, err := rebooted(ctx, c, own, lost, o); done || err != nil {
 				return err

@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // PVE has no call that rebuilds a container's root volume: "force" overwrites
@@ -52,7 +53,7 @@ type ReinstallSpec struct {
 	Had map[string]string
 	// Check is asked right before the container is destroyed, with what is left in
 	// it, and refuses by its error. It may be nil.
-	Check func(*proxmox.GuestConfig) error
+	Check func(*guestconfig.Config) error
 	// Power is how to stop the container.
 	Power PowerOptions
 }
@@ -130,19 +131,19 @@ func (r *reinstallation) goOn(ctx context.Context) error {
 	case s.Standing() == proxmox.Gone:
 		return r.build(ctx)
 	case unsettled(s):
-		return &AbandonedError{Kind: proxmox.KindContainer, VMID: r.guest.VMID, Node: s.Node(), Err: r.c.Gate.Refusal(r.guest, s)}
+		return &AbandonedError{Kind: guestconfig.KindContainer, VMID: r.guest.VMID, Node: s.Node(), Err: r.c.Gate.Refusal(r.guest, s)}
 	}
 	return r.c.Gate.Refusal(r.guest, s)
 }
 
 // isNew reports whether the container was made from what is wanted now.
-func (r *reinstallation) isNew(config *proxmox.GuestConfig) bool {
+func (r *reinstallation) isNew(config *guestconfig.Config) bool {
 	marker, _ := config.Marker()
 	return marker.Creating && marker.Source == r.spec.New.Source && r.spec.New.Source != ""
 }
 
 // replace takes what is kept out of the container and destroys it.
-func (r *reinstallation) replace(ctx context.Context, config *proxmox.GuestConfig) error {
+func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config) error {
 	if protected(config) {
 		return ErrProtected
 	}
@@ -189,14 +190,14 @@ func (r *reinstallation) replace(ctx context.Context, config *proxmox.GuestConfi
 
 // dropPending reverts pending changes of what is kept. The stop would apply them, and a pending
 // removal would detach the volume; the new container gets its settings anyway.
-func (r *reinstallation) dropPending(ctx context.Context, config *proxmox.GuestConfig) error {
-	waiting := func(config *proxmox.GuestConfig) []string {
+func (r *reinstallation) dropPending(ctx context.Context, config *guestconfig.Config) error {
+	waiting := func(config *guestconfig.Config) []string {
 		return slices.DeleteFunc(config.PendingKeys(), func(key string) bool { return !slices.Contains(r.spec.Keep, key) })
 	}
 	if len(waiting(config)) == 0 {
 		return nil
 	}
-	_, err := Configure(ctx, r.c, r.guest, nil, func(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
+	_, err := Configure(ctx, r.c, r.guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		return proxmox.ConfigUpdate{Revert: waiting(config)}, nil
 	})
 	if err != nil {
@@ -206,7 +207,7 @@ func (r *reinstallation) dropPending(ctx context.Context, config *proxmox.GuestC
 }
 
 // mayDestroy refuses to destroy a container that still holds what is kept.
-func (r *reinstallation) mayDestroy(config *proxmox.GuestConfig) error {
+func (r *reinstallation) mayDestroy(config *guestconfig.Config) error {
 	for _, slot := range r.spec.Keep {
 		if config.Get(slot) != "" || config.Pending[slot] != "" {
 			return fmt.Errorf("%s is to be kept and is still in it", slot)
@@ -231,7 +232,7 @@ func (e *KeptLostError) Error() string {
 
 // demandKept refuses to begin, or to go on, where a volume that is to be kept is
 // nowhere to be found.
-func (r *reinstallation) demandKept(ctx context.Context, config *proxmox.GuestConfig) error {
+func (r *reinstallation) demandKept(ctx context.Context, config *guestconfig.Config) error {
 	held := map[string]codec.Mount{}
 	if r.holder.VMID != 0 {
 		holder, err := r.c.Containers.Pending(ctx, r.holder.Node, r.holder.VMID)
@@ -281,7 +282,7 @@ func (r *reinstallation) build(ctx context.Context) error {
 
 // demandHeld refuses to build while the holder lacks a volume that is to be kept.
 func (r *reinstallation) demandHeld(ctx context.Context) error {
-	return r.demandKept(ctx, &proxmox.GuestConfig{Kind: proxmox.KindContainer, Node: r.guest.Node, VMID: r.guest.VMID})
+	return r.demandKept(ctx, &guestconfig.Config{Kind: guestconfig.KindContainer, Node: r.guest.Node, VMID: r.guest.VMID})
 }
 
 // moveBack brings the firewall, the ACL and the kept volumes back and destroys the holder.
@@ -328,7 +329,7 @@ func (r *reinstallation) mountForeign(ctx context.Context) error {
 	if len(r.foreign) == 0 {
 		return nil
 	}
-	_, err := Configure(ctx, r.c, r.guest, nil, func(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
+	_, err := Configure(ctx, r.c, r.guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		missing := maps.Clone(r.foreign)
 		maps.DeleteFunc(missing, func(slot, _ string) bool { return config.Get(slot) != "" })
 		return proxmox.ConfigUpdate{Set: missing}, nil
@@ -356,7 +357,7 @@ func (r *reinstallation) move(ctx context.Context, from, to proxmox.Guest, slot 
 var errHolding = errors.New("it still holds volumes")
 
 // leftIn names the volumes that a holder has beside its own root.
-func leftIn(config *proxmox.GuestConfig) []string {
+func leftIn(config *guestconfig.Config) []string {
 	slots := slices.Sorted(maps.Keys(config.Unused()))
 	for _, slot := range slices.Sorted(maps.Keys(config.Mounts())) {
 		if slot != "rootfs" {
@@ -366,7 +367,7 @@ func leftIn(config *proxmox.GuestConfig) []string {
 	return slots
 }
 
-func mustBeEmpty(config *proxmox.GuestConfig) error {
+func mustBeEmpty(config *guestconfig.Config) error {
 	if left := leftIn(config); len(left) > 0 {
 		return fmt.Errorf("%w: %s", errHolding, strings.Join(left, ", "))
 	}

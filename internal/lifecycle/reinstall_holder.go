@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // keepsKey begins the line in a holder's description that says for whom it holds
@@ -111,7 +112,7 @@ func (e *UnclearHolderError) Error() string {
 	name := holderName(e.Guest)
 	return fmt.Sprintf("%s may hold volumes of %s, whose reinstallation was not finished: it has the name of such a container, and its notes do not say so any more. "+
 		"Write the line %q into them, and the line of its marker, or give it another name if it is somebody else's",
-		proxmox.NameGuest(proxmox.KindContainer, e.VMID, name, e.Node), e.Guest, keepsLine(e.Guest, false))
+		proxmox.NameGuest(guestconfig.KindContainer, e.VMID, name, e.Node), e.Guest, keepsLine(e.Guest, false))
 }
 
 // Holders finds the containers that hold a guest's volumes, on whatever node. One
@@ -136,7 +137,7 @@ func Holders(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]Hol
 			continue
 		}
 		if err != nil {
-			doubt = fmt.Errorf("find out whether %s holds volumes of %s: %w", proxmox.NameGuest(proxmox.KindContainer, r.VMID, r.Name, r.Node), guest, err)
+			doubt = fmt.Errorf("find out whether %s holds volumes of %s: %w", proxmox.NameGuest(guestconfig.KindContainer, r.VMID, r.Name, r.Node), guest, err)
 			continue
 		}
 		running, keeps := keepsFor(guest, config.Description())
@@ -144,7 +145,7 @@ func Holders(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]Hol
 			doubt = &UnclearHolderError{Node: config.Node, VMID: r.VMID, Guest: guest}
 		}
 		if marker, marked := config.Marker(); keeps && marked {
-			held := proxmox.Guest{Kind: proxmox.KindContainer, VMID: r.VMID, Node: config.Node, UID: marker.UID, MACs: config.MACs()}
+			held := proxmox.Guest{Kind: guestconfig.KindContainer, VMID: r.VMID, Node: config.Node, UID: marker.UID, MACs: config.MACs()}
 			found = append(found, Holder{
 				Guest: held, Slots: leftIn(config), WasRunning: running, HasAccess: !marker.Creating,
 				Had: hadIn(config.Description()), replicas: replicasIn(config.Description()),
@@ -158,7 +159,7 @@ func Holders(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]Hol
 // holder. A holder is made beside its guest: there, only the node's own word counts.
 func isNamedOtherwise(ctx context.Context, c *proxmox.Client, r proxmox.Resource, guest proxmox.Guest) bool {
 	if r.Node == guest.Node {
-		if _, err := c.View.LiveGuests(ctx, r.Node, proxmox.KindContainer); err != nil {
+		if _, err := c.View.LiveGuests(ctx, r.Node, guestconfig.KindContainer); err != nil {
 			return false
 		}
 	}
@@ -175,7 +176,7 @@ func HeldFor(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (bool,
 		return false, err
 	}
 	// A holder is made beside its guest, and the refresh has read that node's list.
-	beside, err := c.View.LiveGuests(ctx, guest.Node, proxmox.KindContainer)
+	beside, err := c.View.LiveGuests(ctx, guest.Node, guestconfig.KindContainer)
 	name := holderName(guest)
 	return slices.ContainsFunc(resources, func(r proxmox.Resource) bool {
 		if !mayHold(c, r, guest) {
@@ -192,7 +193,7 @@ func HeldFor(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (bool,
 // mayHold reports whether a listed guest may be a container that holds volumes of
 // another one, whatever its name.
 func mayHold(c *proxmox.Client, r proxmox.Resource, guest proxmox.Guest) bool {
-	return r.Type == string(proxmox.KindContainer) && c.VMIDRange().Contains(r.VMID) && r.VMID != guest.VMID
+	return r.Type == string(guestconfig.KindContainer) && c.VMIDRange().Contains(r.VMID) && r.VMID != guest.VMID
 }
 
 // findHolder takes the holder of an earlier run over.
@@ -325,8 +326,8 @@ func destroyEmpty(ctx context.Context, c *proxmox.Client, holder proxmox.Guest) 
 // volumes of another one which is being reinstalled, and the id of that one. It
 // carries a marker of its own, so that it can be destroyed, and is nobody's
 // resource. Who merely copied its description has lost its marker with that.
-func HoldsFor(c *proxmox.GuestConfig) (vmid int, holds bool) {
-	if _, marked := c.Marker(); !marked || c.Kind != proxmox.KindContainer {
+func HoldsFor(c *guestconfig.Config) (vmid int, holds bool) {
+	if _, marked := c.Marker(); !marked || c.Kind != guestconfig.KindContainer {
 		return 0, false
 	}
 	for line := range codec.DescriptionLines(c.Description()) {

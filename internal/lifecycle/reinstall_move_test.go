@@ -9,6 +9,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -90,7 +91,7 @@ func TestMoveVolume_protected(t *testing.T) {
 	from, to := pair(t, c, nil)
 	content := lab.Contents(from.VMID)["mp0"]
 	protect := func(guest proxmox.Guest, value string) {
-		_, err := Configure(t.Context(), c, guest, nil, func(*proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
+		_, err := Configure(t.Context(), c, guest, nil, func(*guestconfig.Config) (proxmox.ConfigUpdate, error) {
 			return proxmox.ConfigUpdate{Set: map[string]string{"protection": value}}, nil
 		})
 		pvetest.NoError(t, err)

@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -304,7 +305,7 @@ func TestReinstallChecksLast(t *testing.T) {
 	guest := database(t, c)
 	before := lab.Contents(guest.VMID)
 	spec, refusal := rebuilt(guest), errors.New("mp1 has grown")
-	spec.Check = func(config *proxmox.GuestConfig) error {
+	spec.Check = func(config *guestconfig.Config) error {
 		if left := slices.Sorted(maps.Keys(config.Mounts())); !slices.Equal(left, []string{"mp1", "rootfs"}) {
 			t.Errorf("it is asked about %v", left)
 		}
@@ -337,7 +338,7 @@ func TestReinstallWithPendingChanges(t *testing.T) {
 			c := labClient(t, lab)
 			guest := database(t, c)
 			before := lab.Contents(guest.VMID)
-			_, err := Configure(t.Context(), c, guest, nil, func(*proxmox.GuestConfig) (proxmox.ConfigUpdate, error) { return update, nil })
+			_, err := Configure(t.Context(), c, guest, nil, func(*guestconfig.Config) (proxmox.ConfigUpdate, error) { return update, nil })
 			pvetest.NoError(t, err)
 			config, err := c.Containers.Pending(t.Context(), "pve1", guest.VMID)
 			pvetest.NoError(t, err)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
@@ -50,7 +51,7 @@ func fakeClient(t *testing.T, handler http.Handler, change ...func(*proxmox.Opti
 }
 
 func ourGuest() proxmox.Guest {
-	return proxmox.Guest{Kind: proxmox.KindVM, VMID: 10000, Node: "pve1", UID: pvetest.UIDA, SMBIOSUUID: pvetest.UUID, CTime: pvetest.CTime}
+	return proxmox.Guest{Kind: guestconfig.KindVM, VMID: 10000, Node: "pve1", UID: pvetest.UIDA, SMBIOSUUID: pvetest.UUID, CTime: pvetest.CTime}
 }
 
 // tire has the context end as soon as the client waits for something.
@@ -62,5 +63,5 @@ func tire(t *testing.T, c *proxmox.Client) context.Context {
 const ctConfigCall = "GET /nodes/pve1/lxc/10000/pending"
 
 func ctGuest() proxmox.Guest {
-	return proxmox.Guest{Kind: proxmox.KindContainer, VMID: 10000, Node: "pve1", UID: pvetest.UIDA}
+	return proxmox.Guest{Kind: guestconfig.KindContainer, VMID: 10000, Node: "pve1", UID: pvetest.UIDA}
 }

@@ -7,6 +7,8 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
 // SnapshotExistsError says that a guest has a snapshot of that name already, which is
@@ -23,7 +25,7 @@ func (e *SnapshotExistsError) Error() string {
 // Snapshot makes a snapshot of a guest, and returns it as PVE has it.
 func Snapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r proxmox.SnapshotRequest, progress func(string)) (proxmox.Snapshot, error) {
 	service := c.Guests(guest.GuestKind())
-	_, err := performAt(ctx, c, proxmox.Site{Node: guest.Node}, guest, nil, func(own *proxmox.Owned) error {
+	_, err := performAt(ctx, c, limiter.Site{Node: guest.Node}, guest, nil, func(own *proxmox.Owned) error {
 		if _, exists, err := FindSnapshot(ctx, c, own.Config(), r.Name); err != nil || exists {
 			return orExists(err, guest, r.Name)
 		}
@@ -51,10 +53,10 @@ func orExists(err error, guest proxmox.Guest, name string) error {
 }
 
 // taskPrefix begins the types of tasks about a guest.
-var taskPrefix = map[proxmox.Kind]string{proxmox.KindVM: "qm", proxmox.KindContainer: "vz"}
+var taskPrefix = map[guestconfig.Kind]string{guestconfig.KindVM: "qm", guestconfig.KindContainer: "vz"}
 
 // FindSnapshot finds a snapshot of a guest whose configuration was read.
-func FindSnapshot(ctx context.Context, c *proxmox.Client, config *proxmox.GuestConfig, name string) (proxmox.Snapshot, bool, error) {
+func FindSnapshot(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, name string) (proxmox.Snapshot, bool, error) {
 	all, err := c.Guests(config.Kind).Snapshots(ctx, config.Node, config.VMID)
 	i := slices.IndexFunc(all, func(s proxmox.Snapshot) bool { return s.Name == name })
 	if err != nil || i < 0 {
@@ -66,7 +68,7 @@ func FindSnapshot(ctx context.Context, c *proxmox.Client, config *proxmox.GuestC
 // SeekSnapshot is [FindSnapshot] where it has to be proven that the snapshot is gone, or
 // not the one that is meant.
 func SeekSnapshot(
-	ctx context.Context, c *proxmox.Client, config *proxmox.GuestConfig, name string, isMeant func(proxmox.Snapshot) bool,
+	ctx context.Context, c *proxmox.Client, config *guestconfig.Config, name string, isMeant func(proxmox.Snapshot) bool,
 ) (found proxmox.Snapshot, exists bool, err error) {
 	_, err = c.Seek(ctx, func(ctx context.Context) (_ bool, err error) {
 		found, exists, err = FindSnapshot(ctx, c, config, name)
@@ -88,7 +90,7 @@ func DescribeSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Gues
 func DeleteSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name string, isMeant func(proxmox.Snapshot) bool) (same bool, _ error) {
 	same = true
 	service := c.Guests(guest.GuestKind())
-	_, err := performAt(ctx, c, proxmox.Site{Node: guest.Node}, guest, nil, func(own *proxmox.Owned) error {
+	_, err := performAt(ctx, c, limiter.Site{Node: guest.Node}, guest, nil, func(own *proxmox.Owned) error {
 		found, exists, err := SeekSnapshot(ctx, c, own.Config(), name, isMeant)
 		if same = !exists || isMeant(found); err != nil || !exists || !same {
 			return err
@@ -106,7 +108,7 @@ func Rollback(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name 
 	if err != nil {
 		return err
 	}
-	_, err = performIdle(ctx, c, proxmox.Site{Node: guest.Node}, guest, nil, progress, func(own *proxmox.Owned) error {
+	_, err = performIdle(ctx, c, limiter.Site{Node: guest.Node}, guest, nil, progress, func(own *proxmox.Owned) error {
 		if _, exists, err := FindSnapshot(ctx, c, own.Config(), name); err != nil || !exists {
 			return orMissing(err, guest, name)
 		}

@@ -10,6 +10,8 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
 // A VM is reinstalled by swapping disks, in three calls between which it always has one bootable
@@ -41,7 +43,7 @@ const (
 )
 
 // SwapOf reads the note from a VM's marker.
-func SwapOf(config *proxmox.GuestConfig) (swap Swap, inProgress bool) {
+func SwapOf(config *guestconfig.Config) (swap Swap, inProgress bool) {
 	marker, _ := config.Marker()
 	note, inProgress := strings.CutPrefix(marker.Source, swapPrefix)
 	if !inProgress {
@@ -73,7 +75,7 @@ func (s Swap) Marker(guest proxmox.Guest) codec.Marker {
 }
 
 // Swapped reports whether the VM has its new disks in their slots.
-func (s Swap) Swapped(config *proxmox.GuestConfig) bool {
+func (s Swap) Swapped(config *guestconfig.Config) bool {
 	return s.Source != "" && !slices.ContainsFunc(slices.Collect(maps.Values(config.Disks())), func(disk codec.Disk) bool {
 		return slices.Contains(s.Old, disk.Volume) && !IsStaged(disk.Text())
 	})
@@ -85,7 +87,7 @@ func (s *Swap) note(volids ...string) {
 }
 
 // withMarker is a VM's description with another marker.
-func withMarker(config *proxmox.GuestConfig, marker codec.Marker) (string, error) {
+func withMarker(config *guestconfig.Config, marker codec.Marker) (string, error) {
 	return codec.JoinDescription(codec.SplitDescription(config.Description()), marker)
 }
 
@@ -96,7 +98,7 @@ const stagedSerial = "reinstall-"
 func stagedFor(value string) string {
 	disk, _ := codec.ParseDisk(value)
 	serial, _ := disk.Get("serial")
-	if slot, staged := strings.CutPrefix(serial, stagedSerial); staged && proxmox.DiskSlots.Takes(slot) {
+	if slot, staged := strings.CutPrefix(serial, stagedSerial); staged && guestconfig.DiskSlots.Takes(slot) {
 		return slot
 	}
 	return ""
@@ -109,7 +111,7 @@ func IsStaged(value string) bool { return stagedFor(value) != "" }
 var stagingSlots = []string{"sata5", "sata4", "sata3", "sata2", "sata1", "sata0", "ide3", "ide1", "ide0", "ide2"}
 
 // stagedDisks are the spare slots that hold new disks, by the slot that each is meant for.
-func stagedDisks(config *proxmox.GuestConfig) map[string]string {
+func stagedDisks(config *guestconfig.Config) map[string]string {
 	staged := map[string]string{}
 	for _, spare := range stagingSlots {
 		if slot := stagedFor(config.Wanted(spare)); slot != "" {
@@ -120,7 +122,7 @@ func stagedDisks(config *proxmox.GuestConfig) map[string]string {
 }
 
 // SpareSlots are the slots that a new disk can wait in.
-func SpareSlots(config *proxmox.GuestConfig) []string {
+func SpareSlots(config *guestconfig.Config) []string {
 	return slices.DeleteFunc(slices.Clone(stagingSlots), func(slot string) bool { return config.Get(slot) != "" || config.Pending[slot] != "" })
 }
 
@@ -130,7 +132,7 @@ var ErrNoSpareSlot = errors.New("each new disk needs a free SATA or IDE slot whi
 // DiscardStaged removes the disks that an earlier run staged from another source than the given
 // one, and returns the permission if it had nothing to do.
 func DiscardStaged(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, source string) (*proxmox.Owned, error) {
-	stale := func(config *proxmox.GuestConfig) []string {
+	stale := func(config *guestconfig.Config) []string {
 		if swap, _ := SwapOf(config); swap.Source == source && source != "" {
 			return nil
 		}
@@ -140,7 +142,7 @@ func DiscardStaged(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 		return own, nil
 	}
 	// A pending disk cannot be deleted. Reverted it is an unused volume, which goes at the end.
-	_, err := Configure(ctx, c, guest, own, func(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
+	_, err := Configure(ctx, c, guest, own, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		pending := slices.DeleteFunc(stale(config), func(spare string) bool { return config.Get(spare) != "" })
 		if len(pending) == 0 {
 			return proxmox.ConfigUpdate{}, nil
@@ -166,7 +168,7 @@ func StageDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own
 		storages = append(storages, codec.Disk{Volume: codec.VolumeIn(value)}.Storage())
 	}
 	var tried proxmox.ConfigUpdate
-	before, err := performAt(ctx, c, proxmox.Site{Node: guest.Node, Storages: storages}, guest, own, func(own *proxmox.Owned) (err error) {
+	before, err := performAt(ctx, c, limiter.Site{Node: guest.Node, Storages: storages}, guest, own, func(own *proxmox.Owned) (err error) {
 		if tried, err = staging(own.Config(), guest, fresh, disks); err != nil || empty(tried) {
 			return err
 		}
@@ -182,7 +184,7 @@ func StageDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own
 }
 
 // staging is the change that stages the disks which are neither staged nor swapped yet.
-func staging(config *proxmox.GuestConfig, guest proxmox.Guest, fresh Swap, disks map[string]string) (proxmox.ConfigUpdate, error) {
+func staging(config *guestconfig.Config, guest proxmox.Guest, fresh Swap, disks map[string]string) (proxmox.ConfigUpdate, error) {
 	swap, begun := SwapOf(config)
 	if !begun {
 		swap = fresh
@@ -212,7 +214,7 @@ func staging(config *proxmox.GuestConfig, guest proxmox.Guest, fresh Swap, disks
 }
 
 // checkSwappable rejects a VM whose old disks could not be deleted.
-func checkSwappable(ctx context.Context, c *proxmox.Client, config *proxmox.GuestConfig) error {
+func checkSwappable(ctx context.Context, c *proxmox.Client, config *guestconfig.Config) error {
 	if protected(config) {
 		return ErrProtected
 	}
@@ -227,12 +229,12 @@ func checkSwappable(ctx context.Context, c *proxmox.Client, config *proxmox.Gues
 }
 
 // HasStaged reports whether new disks wait to be swapped in.
-func HasStaged(config *proxmox.GuestConfig) bool { return len(stagedDisks(config)) > 0 }
+func HasStaged(config *guestconfig.Config) bool { return len(stagedDisks(config)) > 0 }
 
 // SwapDisks moves the staged disks of a stopped VM into their slots, with the options of the disks
 // that they replace, in one call. stopped goes into the note.
 func SwapDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, stopped bool) error {
-	_, err := Configure(ctx, c, guest, nil, func(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
+	_, err := Configure(ctx, c, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		swap, _ := SwapOf(config)
 		update := proxmox.ConfigUpdate{Set: map[string]string{}}
 		for slot, spare := range stagedDisks(config) {
@@ -259,7 +261,7 @@ func SwapDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, stop
 
 // FinishSwap deletes the old volumes and the note in one call, as their names are free for other
 // volumes from then on. completion may be nil. It returns the configuration that this leaves.
-func FinishSwap(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, completion *proxmox.Completion) (*proxmox.GuestConfig, error) {
+func FinishSwap(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, completion *proxmox.Completion) (*guestconfig.Config, error) {
 	var tried proxmox.ConfigUpdate
 	before, err := perform(ctx, c, guest, completion.Permission(), func(own *proxmox.Owned) error {
 		swap, inProgress := SwapOf(own.Config())
@@ -295,7 +297,7 @@ func StopIfUp(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *
 		if err == nil && status.Lock != "" {
 			// The power state that is listed during a backup is not the VM's own.
 			own = nil
-			return true, &proxmox.LockedError{Kind: proxmox.KindVM, VMID: guest.VMID, Node: guest.Node, Lock: status.Lock}
+			return true, &proxmox.LockedError{Kind: guestconfig.KindVM, VMID: guest.VMID, Node: guest.Node, Lock: status.Lock}
 		}
 		wasUp = status.Running()
 		return false, err

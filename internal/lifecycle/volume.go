@@ -11,6 +11,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // VolumeSpec asks for a new volume with a holder of its own.
@@ -90,7 +91,7 @@ func takeOverVolume(ctx context.Context, c *proxmox.Client, s VolumeSpec) (_ Hel
 		return HeldVolume{}, false, err
 	}
 	for _, guest := range listed {
-		if guest.Type != string(proxmox.KindVM) || !c.VMIDRange().Contains(guest.VMID) || c.IDs.IsOurs(guest.VMID) {
+		if guest.Type != string(guestconfig.KindVM) || !c.VMIDRange().Contains(guest.VMID) || c.IDs.IsOurs(guest.VMID) {
 			continue
 		}
 		// What cannot be read here is left to the creation, which looks for unfinished guests.
@@ -110,7 +111,7 @@ func takeOverVolume(ctx context.Context, c *proxmox.Client, s VolumeSpec) (_ Hel
 
 // takeOverHolder takes over a holder whose volume is as requested and unused. An unfinished one
 // with another volume is deleted.
-func takeOverHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec, config *proxmox.GuestConfig) (_ HeldVolume, found bool, _ error) {
+func takeOverHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec, config *guestconfig.Config) (_ HeldVolume, found bool, _ error) {
 	marker, _ := config.Marker()
 	v, named := FindVolume(config, "", s.Name)
 	fits := v.Holder.Node == s.Node && v.Disk.Storage() == s.Storage && v.Disk.Size != nil && v.Disk.Size.Satisfies(s.Size) &&
@@ -126,7 +127,7 @@ func takeOverHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec, config
 		return HeldVolume{}, false, err
 	}
 	uid := codec.NewUID()
-	err := changeVolume(ctx, c, v, func(config *proxmox.GuestConfig, now HeldVolume) (proxmox.ConfigUpdate, error) {
+	err := changeVolume(ctx, c, v, func(config *guestconfig.Config, now HeldVolume) (proxmox.ConfigUpdate, error) {
 		if now.user != volumeNew {
 			return proxmox.ConfigUpdate{}, fmt.Errorf("another run has attached %s meanwhile: apply again", now.ID())
 		}
@@ -157,7 +158,7 @@ func GrowVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, size codec
 		return err
 	}
 	// PVE updates size= in the guest that it resized through. Writing the line updates it here.
-	return changeVolume(ctx, c, v, func(config *proxmox.GuestConfig, now HeldVolume) (proxmox.ConfigUpdate, error) {
+	return changeVolume(ctx, c, v, func(config *guestconfig.Config, now HeldVolume) (proxmox.ConfigUpdate, error) {
 		if now.Disk.Size != nil && now.Disk.Size.Satisfies(size) {
 			return proxmox.ConfigUpdate{}, nil
 		}
@@ -174,7 +175,7 @@ func ResizingUser(ctx context.Context, c *proxmox.Client, v HeldVolume) (*Volume
 	}
 	var through *VolumeUser
 	for _, user := range slices.DeleteFunc(users, func(u VolumeUser) bool { return u.Slot == "" }) {
-		if through == nil && user.Guest.UID != "" && user.Guest.GuestKind() == proxmox.KindVM {
+		if through == nil && user.Guest.UID != "" && user.Guest.GuestKind() == guestconfig.KindVM {
 			through = &user
 			continue
 		}
@@ -191,7 +192,7 @@ func ResizingUser(ctx context.Context, c *proxmox.Client, v HeldVolume) (*Volume
 
 func growAttached(ctx context.Context, c *proxmox.Client, v HeldVolume, user VolumeUser, size codec.Size) error {
 	_, err := perform(ctx, c, user.Guest, nil, func(own *proxmox.Owned) error {
-		slots := proxmox.SlotsOf(own.Config().Current, v.ID())
+		slots := guestconfig.SlotsOf(own.Config().Current, v.ID())
 		if len(slots) == 0 { // It is only pending there.
 			_, err := Grow(ctx, c, v.Holder, nil, v.Slot, size, nil)
 			return err
@@ -228,15 +229,15 @@ func DeleteVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) error {
 		return err
 	}
 	if onlyHolds(before, v) == nil {
-		_, err = Destroy(ctx, c, v.Holder, DestroyOptions{Check: func(config *proxmox.GuestConfig) error { return onlyHolds(config, v) }})
+		_, err = Destroy(ctx, c, v.Holder, DestroyOptions{Check: func(config *guestconfig.Config) error { return onlyHolds(config, v) }})
 		if err != nil {
 			_, again := setProtection(ctx, c, v.Holder, true)
 			return errors.Join(err, again)
 		}
 		return nil
 	}
-	err = DeleteVolumes(ctx, c, v.Holder, nil, func(config *proxmox.GuestConfig) []string { return proxmox.SlotsOf(config.Current, v.ID()) })
-	_, again := Configure(ctx, c, v.Holder, nil, func(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
+	err = DeleteVolumes(ctx, c, v.Holder, nil, func(config *guestconfig.Config) []string { return guestconfig.SlotsOf(config.Current, v.ID()) })
+	_, again := Configure(ctx, c, v.Holder, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		// The last line stays: without one the holder would pass for a VM.
 		if config.Get(v.Slot) != "" || len(volumeLines(config.Description())) == 1 {
 			return proxmox.ConfigUpdate{Set: map[string]string{"protection": "1"}}, nil
@@ -249,7 +250,7 @@ func DeleteVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) error {
 }
 
 // onlyHolds fails where a holder owns data beside a volume.
-func onlyHolds(config *proxmox.GuestConfig, v HeldVolume) error {
+func onlyHolds(config *guestconfig.Config, v HeldVolume) error {
 	disks := config.Disks()
 	maps.Copy(disks, config.Unused())
 	for slot, disk := range disks {
@@ -260,8 +261,8 @@ func onlyHolds(config *proxmox.GuestConfig, v HeldVolume) error {
 	return nil
 }
 
-func setProtection(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, on bool) (*proxmox.GuestConfig, error) {
-	return Configure(ctx, c, guest, nil, func(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
+func setProtection(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, on bool) (*guestconfig.Config, error) {
+	return Configure(ctx, c, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		if protected(config) == on {
 			return proxmox.ConfigUpdate{}, nil
 		}

@@ -10,6 +10,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // PVE deletes a volume with the guest whose VMID is in its name. A volume that is to outlive
@@ -46,9 +47,9 @@ func (v HeldVolume) line() string {
 }
 
 // HoldsVolumes reports whether a guest is a holder of volumes, and so no VM of its own.
-func HoldsVolumes(config *proxmox.GuestConfig) bool {
+func HoldsVolumes(config *guestconfig.Config) bool {
 	_, marked := config.Marker()
-	return marked && config.Kind == proxmox.KindVM && len(volumeLines(config.Description())) > 0
+	return marked && config.Kind == guestconfig.KindVM && len(volumeLines(config.Description())) > 0
 }
 
 // volumeLines are the names and users in a holder's notes, by slot.
@@ -65,10 +66,10 @@ func volumeLines(description string) map[string]HeldVolume {
 }
 
 // OwnDisks are the disks whose volumes a VM owns, by slot, whether its notes name them or not.
-func OwnDisks(config *proxmox.GuestConfig) []HeldVolume {
+func OwnDisks(config *guestconfig.Config) []HeldVolume {
 	marker, marked := config.Marker()
 	holder := proxmox.Guest{
-		Kind: proxmox.KindVM, VMID: config.VMID, Node: config.Node, UID: marker.UID, SMBIOSUUID: config.SMBIOSUUID(), CTime: config.CTime(),
+		Kind: guestconfig.KindVM, VMID: config.VMID, Node: config.Node, UID: marker.UID, SMBIOSUUID: config.SMBIOSUUID(), CTime: config.CTime(),
 	}
 	safe := marked && !marker.Creating && protected(config) && config.Get("onboot") != "1"
 	noted, disks := volumeLines(config.Description()), config.Disks()
@@ -87,7 +88,7 @@ func OwnDisks(config *proxmox.GuestConfig) []HeldVolume {
 
 // FindVolume finds a holder's volume by its id, or else by its name: a move to another storage
 // gives it another id. name may be "".
-func FindVolume(config *proxmox.GuestConfig, volid, name string) (HeldVolume, bool) {
+func FindVolume(config *guestconfig.Config, volid, name string) (HeldVolume, bool) {
 	volumes := OwnDisks(config)
 	i := slices.IndexFunc(volumes, func(v HeldVolume) bool { return v.ID() == volid })
 	if i < 0 && name != "" {
@@ -102,7 +103,7 @@ func FindVolume(config *proxmox.GuestConfig, volid, name string) (HeldVolume, bo
 // LookUpVolume finds a volume and its holder by the volume's id. It fails unless that is a
 // managed holder.
 func LookUpVolume(ctx context.Context, c *proxmox.Client, volid string) (HeldVolume, error) {
-	owner := proxmox.Guest{Kind: proxmox.KindVM, VMID: codec.VolumeOwner(volid)}
+	owner := proxmox.Guest{Kind: guestconfig.KindVM, VMID: codec.VolumeOwner(volid)}
 	if owner.VMID == 0 {
 		return HeldVolume{}, fmt.Errorf("%s is not the id of a VM's volume", volid)
 	}
@@ -136,7 +137,7 @@ func withLine(description, slot, line string) string {
 
 // noteUpdate is the change that gives a holder another line for a slot, and a finished marker
 // with this uid.
-func noteUpdate(config *proxmox.GuestConfig, uid, slot, line string) (proxmox.ConfigUpdate, error) {
+func noteUpdate(config *guestconfig.Config, uid, slot, line string) (proxmox.ConfigUpdate, error) {
 	update := proxmox.ConfigUpdate{Set: map[string]string{}}
 	description, err := codec.JoinDescription(withLine(config.Description(), slot, line), codec.Marker{UID: uid, VMID: config.VMID})
 	if description != strings.TrimSpace(config.Description()) {
@@ -146,8 +147,8 @@ func noteUpdate(config *proxmox.GuestConfig, uid, slot, line string) (proxmox.Co
 }
 
 // changeVolume changes a holder as build says, which is given the volume as the gate read it.
-func changeVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, build func(*proxmox.GuestConfig, HeldVolume) (proxmox.ConfigUpdate, error)) error {
-	_, err := Configure(ctx, c, v.Holder, nil, func(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
+func changeVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, build func(*guestconfig.Config, HeldVolume) (proxmox.ConfigUpdate, error)) error {
+	_, err := Configure(ctx, c, v.Holder, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		now, found := FindVolume(config, v.ID(), "")
 		if !found {
 			return proxmox.ConfigUpdate{}, fmt.Errorf("%s does not hold %s any more", v.Holder, v.ID())
@@ -167,7 +168,7 @@ func withProperty(line, name, value string) string {
 // with its node, and leaves the volume out of the holder's backups: the VM that uses it backs it
 // up.
 func SecureVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, name string) error {
-	return changeVolume(ctx, c, v, func(config *proxmox.GuestConfig, now HeldVolume) (proxmox.ConfigUpdate, error) {
+	return changeVolume(ctx, c, v, func(config *guestconfig.Config, now HeldVolume) (proxmox.ConfigUpdate, error) {
 		if now.Secured && now.Name == name {
 			return proxmox.ConfigUpdate{}, nil
 		}
@@ -210,7 +211,7 @@ func NoteVolumeUser(ctx context.Context, c *proxmox.Client, volid string, vmid i
 	if err != nil {
 		return err
 	}
-	return changeVolume(ctx, c, v, func(config *proxmox.GuestConfig, now HeldVolume) (proxmox.ConfigUpdate, error) {
+	return changeVolume(ctx, c, v, func(config *guestconfig.Config, now HeldVolume) (proxmox.ConfigUpdate, error) {
 		if err := checkNotedUser(ctx, c, now, vmid); err != nil {
 			return proxmox.ConfigUpdate{}, err
 		}

@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // VolumeUser is a guest other than its holder that names a volume.
@@ -57,7 +58,7 @@ func AttachedVMs(ctx context.Context, c *proxmox.Client, v HeldVolume) ([]Volume
 	var users []VolumeUser
 	for _, each := range found {
 		if each.VMID != v.Holder.VMID {
-			users = append(users, userOf(c, proxmox.Guest{Kind: proxmox.KindVM, VMID: each.VMID, Node: each.Node, UID: each.UID}, each.Name, each.Slot))
+			users = append(users, userOf(c, proxmox.Guest{Kind: guestconfig.KindVM, VMID: each.VMID, Node: each.Node, UID: each.UID}, each.Name, each.Slot))
 		}
 	}
 	return users, err
@@ -100,7 +101,7 @@ func VolumeUsers(ctx context.Context, c *proxmox.Client, v HeldVolume) ([]Volume
 			if err == nil || apierrors.IsNotFound(err) || apierrors.IsPermission(err) {
 				return nil
 			}
-			return fmt.Errorf("%s may use %s: %w", proxmox.NameGuest(proxmox.Kind(guest.Type), guest.VMID, guest.Name, guest.Node), v.ID(), err)
+			return fmt.Errorf("%s may use %s: %w", proxmox.NameGuest(guestconfig.Kind(guest.Type), guest.VMID, guest.Name, guest.Node), v.ID(), err)
 		})
 	}
 	err = all.Wait()
@@ -109,7 +110,7 @@ func VolumeUsers(ctx context.Context, c *proxmox.Client, v HeldVolume) ([]Volume
 
 // otherUse finds a volume among a guest's mount points and snapshots.
 func otherUse(ctx context.Context, c *proxmox.Client, guest proxmox.Resource, volid string) (VolumeUser, error) {
-	kind := proxmox.Kind(guest.Type)
+	kind := guestconfig.Kind(guest.Type)
 	config, err := c.View.GuestConfig(ctx, kind, guest.Node, guest.VMID)
 	if err != nil {
 		return VolumeUser{}, err
@@ -118,7 +119,7 @@ func otherUse(ctx context.Context, c *proxmox.Client, guest proxmox.Resource, vo
 	user := userOf(c, proxmox.Guest{Kind: kind, VMID: guest.VMID, Node: guest.Node, UID: marker.UID}, config.Name(), "")
 	for _, values := range []map[string]string{config.Current, config.Pending} {
 		for slot, value := range values {
-			if proxmox.IsMount(slot) && codec.VolumeIn(value) == volid {
+			if guestconfig.IsMount(slot) && codec.VolumeIn(value) == volid {
 				user.Slot = slot
 			}
 		}
@@ -160,7 +161,7 @@ func checkNotedUser(ctx context.Context, c *proxmox.Client, v HeldVolume, vmid i
 	if last == 0 || last == vmid {
 		return nil
 	}
-	config, err := c.ConfigElsewhere(ctx, proxmox.Resource{Type: string(proxmox.KindVM), VMID: last})
+	config, err := c.ConfigElsewhere(ctx, proxmox.Resource{Type: string(guestconfig.KindVM), VMID: last})
 	if err != nil {
 		return fmt.Errorf("VM %d may still use %s: %w", last, v.ID(), err)
 	}
@@ -168,6 +169,6 @@ func checkNotedUser(ctx context.Context, c *proxmox.Client, v HeldVolume, vmid i
 		return nil
 	}
 	marker, _ := config.Marker()
-	user := userOf(c, proxmox.Guest{Kind: proxmox.KindVM, VMID: last, Node: config.Node, UID: marker.UID}, config.Name(), config.SlotOf(v.ID()))
+	user := userOf(c, proxmox.Guest{Kind: guestconfig.KindVM, VMID: last, Node: config.Node, UID: marker.UID}, config.Name(), config.SlotOf(v.ID()))
 	return &VolumeInUseError{Volume: v.ID(), Users: []VolumeUser{user}}
 }

@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
@@ -41,7 +42,7 @@ func exerciseRestore(ctx context.Context, s *subject) error {
 	spec := lifecycle.RestoreSpec{
 		Kind: proxmox.KindOf(backups[0].VolID), Node: "pve1", Archive: backups[0].VolID, Storage: "shared-nfs", Name: "copy", UID: codec.NewUID(), VMID: s.vmid,
 	}
-	if spec.Kind == proxmox.KindContainer {
+	if spec.Kind == guestconfig.KindContainer {
 		spec.Storage, spec.Pool = "local-lvm", "terraform"
 	}
 	_, err = lifecycle.Restore(ctx, s.Client, spec)

@@ -9,6 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/fencing"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // Exercises of what reaches guests in the fence scope, and of firewalls.
@@ -45,7 +46,7 @@ func exerciseStop(ctx context.Context, s *subject) error {
 	if _, err := s.made(ctx, nil); err != nil {
 		return err
 	}
-	sid := proxmox.HASID(proxmox.KindVM, s.vmid)
+	sid := proxmox.HASID(guestconfig.KindVM, s.vmid)
 	if err := s.bench.admin.Call(ctx, http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": sid, "state": "started"}, nil); err != nil {
 		return err
 	}
@@ -109,7 +110,7 @@ func exerciseStart(ctx context.Context, s *subject) error {
 	if _, err := s.made(ctx, nil); err != nil {
 		return err
 	}
-	_, err := fencing.Unfence(ctx, s.Client, s.fenced(fencing.Stop), fencing.Before{Guests: []fencing.Guest{{Kind: proxmox.KindVM, VMID: s.vmid}}})
+	_, err := fencing.Unfence(ctx, s.Client, s.fenced(fencing.Stop), fencing.Before{Guests: []fencing.Guest{{Kind: guestconfig.KindVM, VMID: s.vmid}}})
 	return err
 }
 
@@ -153,7 +154,7 @@ func exerciseGuestFirewall(ctx context.Context, s *subject) error {
 	if err != nil {
 		return err
 	}
-	if _, err := s.Gate.Marked(ctx, proxmox.KindVM, guest.VMID); err != nil {
+	if _, err := s.Gate.Marked(ctx, guestconfig.KindVM, guest.VMID); err != nil {
 		return err
 	}
 	return exerciseFirewall(ctx, s, proxmox.FirewallScope{Kind: proxmox.FirewallVM, Node: "pve1", VMID: guest.VMID})
@@ -164,7 +165,7 @@ func (s *subject) permitFirewall(ctx context.Context, scope proxmox.FirewallScop
 	if !scope.OfGuest() {
 		return s.Gate.SharedFirewall(scope, true)
 	}
-	guest, err := s.Gate.Marked(ctx, proxmox.KindVM, scope.VMID)
+	guest, err := s.Gate.Marked(ctx, guestconfig.KindVM, scope.VMID)
 	if err != nil {
 		return nil, err
 	}

@@ -17,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
@@ -208,7 +209,7 @@ func exerciseRelocation(ctx context.Context, s *subject) error {
 }
 
 func exerciseContainerMigrate(ctx context.Context, s *subject) error {
-	guest := proxmox.Guest{Kind: proxmox.KindContainer, Node: "pve1", VMID: s.vmid, UID: codec.NewUID()}
+	guest := proxmox.Guest{Kind: guestconfig.KindContainer, Node: "pve1", VMID: s.vmid, UID: codec.NewUID()}
 	if err := s.bench.admin.Task(ctx, http.MethodPost, "/nodes/pve1/lxc", byhand.Params{
 		"vmid": s.vmid, "pool": "terraform", "ostemplate": pvetest.OldTemplate, "rootfs": "shared-nfs:1", "description": codec.Marker{UID: guest.UID, VMID: guest.VMID}.String(),
 	}); err != nil {
@@ -321,7 +322,7 @@ func exerciseContainerClone(ctx context.Context, s *subject) error {
 		return err
 	}
 	_, err = lifecycle.CreateClone(ctx, s.Client, lifecycle.CloneSpec{
-		Kind: proxmox.KindContainer, TemplateNode: "pve1", Template: vmid, Name: "db", UID: codec.NewUID(), VMID: s.vmid, Storage: "local-lvm", Pool: "terraform",
+		Kind: guestconfig.KindContainer, TemplateNode: "pve1", Template: vmid, Name: "db", UID: codec.NewUID(), VMID: s.vmid, Storage: "local-lvm", Pool: "terraform",
 	})
 	return err
 }

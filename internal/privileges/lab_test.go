@@ -17,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -236,7 +237,7 @@ func hidden(what, privilege string) error {
 
 // made has the administrator make a VM of ours.
 func (s *subject) made(ctx context.Context, extra byhand.Params) (proxmox.Guest, error) {
-	guest := proxmox.Guest{Kind: proxmox.KindVM, Node: "pve1", VMID: s.vmid, UID: codec.NewUID()}
+	guest := proxmox.Guest{Kind: guestconfig.KindVM, Node: "pve1", VMID: s.vmid, UID: codec.NewUID()}
 	params := byhand.Params{"name": "made", "description": codec.Marker{UID: guest.UID, VMID: guest.VMID}.String()}
 	maps.Copy(params, extra)
 	return guest, s.bench.admin.CreateVM(ctx, "pve1", s.vmid, params)
@@ -244,6 +245,6 @@ func (s *subject) made(ctx context.Context, extra byhand.Params) (proxmox.Guest,
 
 // configure changes a guest as the provider does.
 func (s *subject) configure(ctx context.Context, guest proxmox.Guest, set map[string]string) error {
-	_, err := lifecycle.Configure(ctx, s.Client, guest, nil, func(*proxmox.GuestConfig) (proxmox.ConfigUpdate, error) { return proxmox.ConfigUpdate{Set: set}, nil })
+	_, err := lifecycle.Configure(ctx, s.Client, guest, nil, func(*guestconfig.Config) (proxmox.ConfigUpdate, error) { return proxmox.ConfigUpdate{Set: set}, nil })
 	return err
 }

@@ -13,6 +13,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/limiter"
 	"terraform-provider-proxmox/internal/textfile"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -170,8 +171,8 @@ func (s *setting) readRange(diags *diag.Diagnostics) proxmox.VMIDRange {
 	return proxmox.NewVMIDRange(from, to, except)
 }
 
-func (s *settings) readLimits(diags *diag.Diagnostics) proxmox.Limits {
-	return proxmox.Limits{
+func (s *settings) readLimits(diags *diag.Diagnostics) limiter.Limits {
+	return limiter.Limits{
 		Requests:        s.requests.limit(diags),
 		TasksPerNode:    s.tasksPerNode.limit(diags),
 		TasksPerStorage: s.tasksPerStorage.limit(diags),

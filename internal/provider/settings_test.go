@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/limiter"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -41,7 +42,7 @@ func TestSettings(t *testing.T) {
 		},
 		VMIDRange: proxmox.VMIDRange{First: 20000, Last: 20999}, LedgerPool: "terraform",
 		FenceScope: proxmox.FenceScope{VMIDs: []int{101}, Nodes: []string{"pve-dc1-02"}},
-		Limits:     proxmox.Limits{Requests: 8, TasksPerStorage: 1},
+		Limits:     limiter.Limits{Requests: 8, TasksPerStorage: 1},
 	}
 	if diags.HasError() || !reflect.DeepEqual(options, want) {
 		t.Errorf("options are %+v, want %+v (%v)", options, want, diags)
@@ -87,7 +88,7 @@ func TestTuningOfTheEnvironment(t *testing.T) {
 		"PROXMOX_LIMIT_REQUESTS": "4", "PROXMOX_LIMIT_TASKS_PER_NODE": "3", "PROXMOX_LIMIT_TASKS_PER_STORAGE": "many",
 		"PROXMOX_TIMEOUT_CREATE": "1s", "PROXMOX_TIMEOUT_DELETE": "2m", "PROXMOX_TIMEOUT_UPDATE": "soon",
 	}.get)
-	if got := s.readLimits(&diags); got != (proxmox.Limits{Requests: 8, TasksPerNode: 3}) {
+	if got := s.readLimits(&diags); got != (limiter.Limits{Requests: 8, TasksPerNode: 3}) {
 		t.Errorf("limits are %+v", got)
 	}
 	if got := s.timeouts(&diags); got.Create != 90*time.Second || got.Delete != 2*time.Minute || got.Update != tfbase.DefaultTimeouts().Update {

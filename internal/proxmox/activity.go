@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // Operation is work of PVE's during which the power state that it lists is not the guest's own.
@@ -247,13 +248,13 @@ func (p Permissions) SeesTasks(node string) bool { return p.Holds("/nodes/"+node
 //
 // It makes calls only for a guest with an operation's lock, and one for each node where a container
 // is off that was not off before: vzdump may be about to restart it.
-func (c *Client) OwnPower(ctx context.Context, config *GuestConfig, listed GuestStatus, last string) string {
+func (c *Client) OwnPower(ctx context.Context, config *guestconfig.Config, listed GuestStatus, last string) string {
 	guest := Guest{Kind: config.Kind, VMID: config.VMID, Node: config.Node}
 	if IsOperationLock(config.Lock()) {
 		listed.Lock = config.Lock()
 	}
 	var operations Operations
-	if guest.Kind == KindContainer && !listed.Running() && last != StatusStopped && !IsOperationLock(listed.Lock) {
+	if guest.Kind == guestconfig.KindContainer && !listed.Running() && last != StatusStopped && !IsOperationLock(listed.Lock) {
 		key := viewKey[Operations]{viewPlace{what: "live", node: guest.Node, id: "operations"}}
 		// Without them the listed state is the best that is known.
 		operations, _ = shared(ctx, c.View, key, func(ctx context.Context) (Operations, error) { return c.Operations(ctx, guest.Node) })

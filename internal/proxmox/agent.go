@@ -14,6 +14,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
@@ -111,16 +112,16 @@ func (s *VMService) agentFile(ctx context.Context, node string, vmid int, file s
 type ProbeTarget struct {
 	node   string
 	vmid   int
-	config *GuestConfig
+	config *guestconfig.Config
 }
 
 // Config is the configuration that the gate read.
-func (p *ProbeTarget) Config() *GuestConfig { return p.config }
+func (p *ProbeTarget) Config() *guestconfig.Config { return p.config }
 
 // Probe permits to ask a VM through its agent: one of ours, or one in the fence
 // scope. Every other is refused.
 func (g *Gate) Probe(ctx context.Context, vmid int) (*ProbeTarget, error) {
-	guest := Guest{Kind: KindVM, VMID: vmid}
+	guest := Guest{Kind: guestconfig.KindVM, VMID: vmid}
 	if !slices.Contains(g.c.options.FenceScope.VMIDs, vmid) {
 		own, err := g.ownMarked(ctx, guest)
 		if err != nil {

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 var (
@@ -32,7 +33,7 @@ type Scan struct {
 // the cluster: in this order, so that a clone which ends in between shows as a
 // guest. Parallel creations share it, but never one that was begun before they
 // asked.
-func (a *Allocator) Scan(ctx context.Context, node string, kind Kind) (Scan, error) {
+func (a *Allocator) Scan(ctx context.Context, node string, kind guestconfig.Kind) (Scan, error) {
 	a.mu.Lock()
 	key := string(kind) + " on " + node
 	shared := a.scans[key]
@@ -52,7 +53,7 @@ func (a *Allocator) Scan(ctx context.Context, node string, kind Kind) (Scan, err
 }
 
 // underway finds the ids that running tasks of other processes make.
-func (a *Allocator) underway(ctx context.Context, node string, kind Kind) (map[int]bool, error) {
+func (a *Allocator) underway(ctx context.Context, node string, kind guestconfig.Kind) (map[int]bool, error) {
 	running, err := a.c.Tasks.Running(ctx, node, "")
 	if err != nil {
 		return nil, err
@@ -109,9 +110,9 @@ const (
 	taskRestoreContainer = "vzrestore"
 )
 
-var makers = map[Kind][]string{
-	KindVM:        {taskClone, taskCreateVM, taskRestoreVM},
-	KindContainer: {taskCloneContainer, taskCreateContainer, taskRestoreContainer},
+var makers = map[guestconfig.Kind][]string{
+	guestconfig.KindVM:        {taskClone, taskCreateVM, taskRestoreVM},
+	guestconfig.KindContainer: {taskCloneContainer, taskCreateContainer, taskRestoreContainer},
 }
 
 // target finds the id that a task makes, 0 while a clone's log does not say.

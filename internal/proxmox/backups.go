@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // Backups lists the finished backups on a storage: those of one guest, or with vmid 0 all. PVE
@@ -40,13 +41,13 @@ type RollbackBlock struct {
 
 // RollbackBlock finds what blocks a rollback to a snapshot, one of all that the guest has. Its
 // Volume is "" where nothing does.
-func (s *GuestService) RollbackBlock(ctx context.Context, config *GuestConfig, all []Snapshot, name string) (RollbackBlock, error) {
+func (s *GuestService) RollbackBlock(ctx context.Context, config *guestconfig.Config, all []Snapshot, name string) (RollbackBlock, error) {
 	i := slices.IndexFunc(all, func(each Snapshot) bool { return each.Name == name })
 	if i < 0 || config.Get("parent") == name {
 		return RollbackBlock{}, nil
 	}
 	newer := SnapshotNames(slices.DeleteFunc(slices.Clone(all), func(each Snapshot) bool {
-		return each.Time < all[i].Time || each.Name == name || s.kind == KindContainer && each.Name == backupSnapshot
+		return each.Time < all[i].Time || each.Name == name || s.kind == guestconfig.KindContainer && each.Name == backupSnapshot
 	}))
 	if len(newer) == 0 {
 		return RollbackBlock{}, nil

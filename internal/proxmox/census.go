@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
@@ -61,7 +62,7 @@ func (c *Client) census(ctx context.Context) (Census, error) {
 			if r.Status == storageAvailable {
 				found.storages[nodeStorage{r.Node, r.Storage}] = r.Content
 			}
-		case string(KindVM), string(KindContainer):
+		case string(guestconfig.KindVM), string(guestconfig.KindContainer):
 			found.places[r.VMID] = len(found.Guests)
 			found.Guests = append(found.Guests, r)
 		}

@@ -11,12 +11,15 @@ package proxmox
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"net/url"
 	"strings"
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/limiter"
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
@@ -51,7 +54,7 @@ type Client struct {
 	options Options
 	// ofTemplates is set where the guests of ours are templates.
 	ofTemplates bool
-	limits      *limiter
+	limits      *limiter.Limiter
 	wire        *wire.Client
 	learnt      *learnt
 }
@@ -60,7 +63,7 @@ type Client struct {
 // problems are returned at once, joined, each an [*OptionError].
 func New(o Options) (*Client, error) {
 	o.Limits.Requests = cmp.Or(o.Limits.Requests, defaultRequests)
-	c := &Client{options: o, limits: newLimiter(o.Limits), learnt: &learnt{}}
+	c := &Client{options: o, limits: limiter.New(o.Limits), learnt: &learnt{}}
 	var p wire.Problems
 	c.wire = wire.New(o.Connection, o.Limits.Requests, c.askStanding, &p)
 	o.check(&p)
@@ -90,8 +93,8 @@ func (c *Client) OfTemplates() bool { return c.ofTemplates }
 func (c *Client) serve() {
 	c.Cluster = &ClusterService{c: c}
 	c.Nodes = &NodeService{c: c}
-	c.VMs = &VMService{GuestService{c: c, kind: KindVM}}
-	c.Containers = &ContainerService{GuestService{c: c, kind: KindContainer}}
+	c.VMs = &VMService{GuestService{c: c, kind: guestconfig.KindVM}}
+	c.Containers = &ContainerService{GuestService{c: c, kind: guestconfig.KindContainer}}
 	c.HA = &HAService{c: c}
 	c.Replication = &ReplicationService{c: c}
 	c.Storage = &StorageService{c: c}
@@ -152,7 +155,7 @@ const signInTimeout = 10 * time.Second
 func (c *Client) VMIDRange() VMIDRange { return c.options.VMIDRange }
 
 // Limits are the bounds of what runs at once.
-func (c *Client) Limits() Limits { return c.options.Limits }
+func (c *Client) Limits() limiter.Limits { return c.options.Limits }
 
 // FenceScope is what the client may fence though it is not ours.
 func (c *Client) FenceScope() FenceScope { return c.options.FenceScope }
@@ -176,4 +179,43 @@ func setGiven(params url.Values, name, value string) {
 	if value != "" {
 		params.Set(name, value)
 	}
+}
+
+// Heavy does a heavy task, such as the making of a guest, as soon as there is room for it
+// where it works.
+func (c *Client) Heavy(ctx context.Context, at limiter.Site, task func(context.Context) error) error {
+	return c.limits.Run(ctx, at, task)
+}
+
+// Trust is how the client verifies the certificates of nodes.
+type Trust int
+
+const (
+	// TrustSystem accepts the authorities of the operating system.
+	TrustSystem Trust = iota
+	// TrustCA accepts the configured authorities, and no others.
+	TrustCA
+	// TrustFingerprint accepts the pinned certificates.
+	TrustFingerprint
+	// TrustAny verifies nothing.
+	TrustAny
+)
+
+// Trust reports how the client is configured to verify certificates.
+func (c *Client) Trust() Trust {
+	switch {
+	case c.options.Insecure:
+		return TrustAny
+	case c.options.Fingerprint != "":
+		return TrustFingerprint
+	case c.options.CAFile != "" || len(c.options.CAPEM) > 0:
+		return TrustCA
+	}
+	return TrustSystem
+}
+
+// VerifyCertificate returns the error that the client would get if its first endpoint showed a
+// chain, which begins with the node's own certificate and is not empty. It makes no call.
+func (c *Client) VerifyCertificate(chain []*x509.Certificate) error {
+	return c.wire.VerifyCertificate(chain, c.EndpointName())
 }

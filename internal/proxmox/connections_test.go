@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 type connectionKey struct{}
@@ -49,7 +51,7 @@ func TestConnectionsOfARefresh(t *testing.T) {
 			for vmid := range guests {
 				node := "pve" + string(rune('1'+vmid%3))
 				_, _, viewErr := c.View.Guest(t.Context(), vmid)
-				_, listErr := c.View.LiveGuests(t.Context(), node, KindVM)
+				_, listErr := c.View.LiveGuests(t.Context(), node, guestconfig.KindVM)
 				_, err := c.VMs.Pending(t.Context(), node, vmid)
 				if err := errors.Join(viewErr, listErr, err); err != nil {
 					t.Error(err)

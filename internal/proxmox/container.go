@@ -4,10 +4,12 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
@@ -50,7 +52,7 @@ func (s *ContainerService) Create(ctx context.Context, r CreateRequest) (codec.U
 		setGiven(params, name, value)
 	}
 	defer s.c.View.Drop(r.Node)
-	return s.c.startTask(ctx, http.MethodPost, at("nodes", r.Node, string(KindContainer)), params)
+	return s.c.startTask(ctx, http.MethodPost, at("nodes", r.Node, string(guestconfig.KindContainer)), params)
 }
 
 // Reassign hands a volume of a stopped container to another one of the same node,
@@ -113,4 +115,22 @@ func (s *ContainerService) Interfaces(ctx context.Context, node string, vmid int
 		interfaces[i] = AgentInterface{Name: found.Name, MAC: found.MAC, IPs: prefixesOf(found.Addresses)}
 	}
 	return interfaces, nil
+}
+
+// RawKeys lists the keys of a container's raw lxc.* lines, such as "lxc.idmap", sorted. They are
+// edited in the file on the node: no API call writes them, and /pending leaves them out.
+func (s *ContainerService) RawKeys(ctx context.Context, node string, vmid int) ([]string, error) {
+	var config struct {
+		// Lines are pairs of key and value.
+		Lines [][2]codec.Text `json:"lxc"`
+	}
+	if err := s.c.get(ctx, s.path(node, vmid, "config"), nil, &config); err != nil {
+		return nil, err
+	}
+	keys := make([]string, len(config.Lines))
+	for i, line := range config.Lines {
+		keys[i] = string(line[0])
+	}
+	slices.Sort(keys)
+	return slices.Compact(keys), nil
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
@@ -33,10 +34,10 @@ func TestContainersAndVMsAreNotConfused(t *testing.T) {
 	t.Run("a permission is for one kind", func(t *testing.T) {
 		t.Parallel()
 		c := script(t)
-		if _, err := c.Containers.Start(t.Context(), permitted(newGuestConfig(KindVM, "pve1", 10000))); !errors.Is(err, ErrWrongKind) {
+		if _, err := c.Containers.Start(t.Context(), permitted(guestconfig.New(guestconfig.KindVM, "pve1", 10000))); !errors.Is(err, ErrWrongKind) {
 			t.Errorf("a VM's on a container: %v", err)
 		}
-		if _, err := c.VMs.Stop(t.Context(), permitted(newGuestConfig(KindContainer, "pve1", 10000))); !errors.Is(err, ErrWrongKind) {
+		if _, err := c.VMs.Stop(t.Context(), permitted(guestconfig.New(guestconfig.KindContainer, "pve1", 10000))); !errors.Is(err, ErrWrongKind) {
 			t.Errorf("a container's on a VM: %v", err)
 		}
 	})
@@ -45,7 +46,7 @@ func TestContainersAndVMsAreNotConfused(t *testing.T) {
 func TestDamagedContainer(t *testing.T) {
 	t.Parallel()
 
-	config := newGuestConfig(KindContainer, "pve1", 10000)
+	config := guestconfig.New(guestconfig.KindContainer, "pve1", 10000)
 	config.Current["net0"] = "name=eth0,bridge=vmbr0,hwaddr=BC:24:11:00:00:01,type=veth"
 	guest := ctGuest()
 	guest.MACs = config.MACs()
@@ -66,7 +67,7 @@ func TestMove(t *testing.T) {
 		pvetest.On("POST /nodes/pve1/lxc/10000/move_volume").With("volume", "mp0").With("target-vmid", "10001").With("target-volume", "mp0").
 			With("digest", "a").With("target-digest", "b").Data(upid),
 	)...)
-	from, to := newGuestConfig(KindContainer, "pve1", 10000), newGuestConfig(KindContainer, "pve1", 10001)
+	from, to := guestconfig.New(guestconfig.KindContainer, "pve1", 10000), guestconfig.New(guestconfig.KindContainer, "pve1", 10001)
 	from.Digest, to.Digest = "a", "b"
 	if _, err := c.Containers.Reassign(t.Context(), &OwnedVolume{permitted(from), "mp0"}, permitted(to), "mp0"); err != nil {
 		t.Error(err)
@@ -74,4 +75,4 @@ func TestMove(t *testing.T) {
 }
 
 // permitted is a permission for the guest of a configuration.
-func permitted(config *GuestConfig) *Owned { return permit(grantFor(config), config) }
+func permitted(config *guestconfig.Config) *Owned { return permit(grantFor(config), config) }

@@ -14,6 +14,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 const (
@@ -240,5 +242,5 @@ func (c *fakeClock) pauses() []time.Duration {
 
 // owned is a permission as the gate grants it.
 func owned(vmid int) *Owned {
-	return &Owned{permission: permission{grant: grant{kind: KindVM, node: "pve1", vmid: vmid, digest: testDigest}, granted: true}}
+	return &Owned{permission: permission{grant: grant{kind: guestconfig.KindVM, node: "pve1", vmid: vmid, digest: testDigest}, granted: true}}
 }

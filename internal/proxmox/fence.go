@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
@@ -27,7 +28,7 @@ var ErrFenceScope = errors.New("not in the fence scope: this client may stop no 
 // the fence scope once, whoever owns it.
 type FenceTarget struct {
 	permission permission
-	config     *GuestConfig
+	config     *guestconfig.Config
 }
 
 func (f *FenceTarget) spend() (grant, error) {
@@ -39,9 +40,9 @@ func (f *FenceTarget) spend() (grant, error) {
 
 // Config is the configuration that the gate read, nil for a guest of a node that
 // is fenced.
-func (f *FenceTarget) Config() *GuestConfig { return f.config }
+func (f *FenceTarget) Config() *guestconfig.Config { return f.config }
 
-func fenceTarget(kind Kind, node string, vmid int) *FenceTarget {
+func fenceTarget(kind guestconfig.Kind, node string, vmid int) *FenceTarget {
 	f := &FenceTarget{}
 	f.permission.grant = grant{kind: kind, node: node, vmid: vmid, fence: true}
 	f.permission.granted = true
@@ -108,7 +109,7 @@ func (g *Gate) inScope(node string) bool { return slices.Contains(g.c.options.Fe
 // GuestOfNode permits one operation on a guest of a node in the fence scope, whose
 // list has just been read. A guest that has left the node is not reached: PVE
 // looks for it there alone.
-func (g *Gate) GuestOfNode(node string, kind Kind, vmid int) (*FenceTarget, error) {
+func (g *Gate) GuestOfNode(node string, kind guestconfig.Kind, vmid int) (*FenceTarget, error) {
 	if !g.inScope(node) {
 		return nil, fmt.Errorf("node %s is %w", node, ErrFenceScope)
 	}
@@ -145,7 +146,7 @@ func (s *NodeService) Shutdown(ctx context.Context, p *FenceNode) error {
 
 // SetLinks takes network devices of a VM down or up and keeps everything else
 // of them. The permission has to be of the same read as the configuration.
-func (s *VMService) SetLinks(ctx context.Context, p PowerPermission, config *GuestConfig, slots []string, down bool) error {
+func (s *VMService) SetLinks(ctx context.Context, p PowerPermission, config *guestconfig.Config, slots []string, down bool) error {
 	granted, err := s.grantOf(p)
 	if err != nil {
 		return err

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
@@ -55,11 +56,11 @@ type FirewallScope struct {
 func (s FirewallScope) OfGuest() bool { return s.Kind == FirewallVM || s.Kind == FirewallContainer }
 
 // GuestKind is the kind of the guest that the scope belongs to.
-func (s FirewallScope) GuestKind() Kind {
+func (s FirewallScope) GuestKind() guestconfig.Kind {
 	if s.Kind == FirewallContainer {
-		return KindContainer
+		return guestconfig.KindContainer
 	}
-	return KindVM
+	return guestconfig.KindVM
 }
 
 // String names the scope, whatever node a guest is on: vm/110, node/pve1,

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
@@ -64,7 +65,7 @@ func (o *Owned) spendOn(scope FirewallScope) (FirewallScope, grant, error) {
 
 // Marked finds whose guest has an id: it has to be in range and to carry a
 // marker of this provider, else it is refused with an [*OwnershipError].
-func (g *Gate) Marked(ctx context.Context, kind Kind, vmid int) (Guest, error) {
+func (g *Gate) Marked(ctx context.Context, kind guestconfig.Kind, vmid int) (Guest, error) {
 	guest := Guest{Kind: kind, VMID: vmid}
 	if err := g.CheckRange(guest); err != nil {
 		return Guest{}, err
@@ -84,27 +85,6 @@ func (g *Gate) Marked(ctx context.Context, kind Kind, vmid int) (Guest, error) {
 		Kind: kind, VMID: vmid, Node: s.node, UID: marker.UID,
 		SMBIOSUUID: s.config.SMBIOSUUID(), CTime: s.config.CTime(), MACs: s.config.MACs(),
 	}, nil
-}
-
-// UnfilteredNICs are the slots of the network devices whose firewall flag is off,
-// sorted: no rule concerns what passes them.
-func (c *GuestConfig) UnfilteredNICs() []string {
-	var slots []string
-	for slot, value := range c.Current {
-		if !NetworkSlots.Has(slot) {
-			continue
-		}
-		props, err := codec.ParseProps(value)
-		if err != nil {
-			continue
-		}
-		flag, _ := props.Get("firewall")
-		if on, _ := codec.ParseBool(flag); !on {
-			slots = append(slots, slot)
-		}
-	}
-	slices.Sort(slots)
-	return slots
 }
 
 // change makes one call that spends a permission. It is not repeated once it may

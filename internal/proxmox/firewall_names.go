@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // Where a name of the firewall can be, as references say it.
@@ -176,10 +177,10 @@ func (s *FirewallService) scopes(ctx context.Context) ([]FirewallScope, error) {
 		}
 	}
 	for _, each := range resources {
-		switch Kind(each.Type) {
-		case KindVM:
+		switch guestconfig.Kind(each.Type) {
+		case guestconfig.KindVM:
 			all = append(all, FirewallScope{Kind: FirewallVM, Node: online, VMID: each.VMID})
-		case KindContainer:
+		case guestconfig.KindContainer:
 			all = append(all, FirewallScope{Kind: FirewallContainer, Node: online, VMID: each.VMID})
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
@@ -133,13 +134,13 @@ func TestGateMarked(t *testing.T) {
 	here := pvetest.On(pvetest.ListGuests).Data([]map[string]any{pvetest.VMResource(10000, "pve1", "web")})
 	c := script(t, here, pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000})), here,
 		pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}, "description", "nobody's")))
-	guest, err := c.Gate.Marked(t.Context(), KindVM, 10000)
+	guest, err := c.Gate.Marked(t.Context(), guestconfig.KindVM, 10000)
 	if err != nil || guest.UID != pvetest.UIDA || guest.Node != "pve1" || guest.SMBIOSUUID != pvetest.UUID {
 		t.Errorf("%+v, %v", guest, err)
 	}
 	for vmid, want := range map[int]Standing{10000: Stranger, 9999: OutOfRange} {
 		var refusal *OwnershipError
-		if _, err := c.Gate.Marked(t.Context(), KindVM, vmid); !errors.As(err, &refusal) || refusal.Standing != want {
+		if _, err := c.Gate.Marked(t.Context(), guestconfig.KindVM, vmid); !errors.As(err, &refusal) || refusal.Standing != want {
 			t.Errorf("guest %d: %v", vmid, err)
 		}
 	}
@@ -167,7 +168,7 @@ func TestFirewallLog(t *testing.T) {
 
 func TestUnfilteredNICs(t *testing.T) {
 	t.Parallel()
-	c := &GuestConfig{Current: map[string]string{
+	c := &guestconfig.Config{Current: map[string]string{
 		"net0": "virtio=BC:24:11:00:00:01,bridge=vmbr0,firewall=1", "net2": "virtio=BC:24:11:00:00:02,bridge=vmbr0",
 		"net1": "name=eth1,bridge=vmbr0,firewall=0", "scsi0": "local:1",
 	}}

@@ -5,32 +5,9 @@ import (
 	"errors"
 	"sync/atomic"
 	"time"
+
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
-
-// Kind is the kind of a guest, as PVE's paths name it.
-type Kind string
-
-// The kinds of guests.
-const (
-	KindVM        Kind = "qemu"
-	KindContainer Kind = "lxc"
-)
-
-// String is the kind in a sentence: VM, container.
-func (k Kind) String() string {
-	if k == KindContainer {
-		return "container"
-	}
-	return "VM"
-}
-
-// Tool is PVE's command for guests of the kind.
-func (k Kind) Tool() string {
-	if k == KindContainer {
-		return "pct"
-	}
-	return "qm"
-}
 
 // What the permissions of the gate are refused with before any call.
 var (
@@ -48,8 +25,8 @@ var ErrNoRange = errors.New("no range of guest ids is configured: the provider c
 
 // Guest is what is known of a guest that was made here.
 type Guest struct {
-	// Kind is [KindVM] when it is empty.
-	Kind Kind
+	// Kind is [guestconfig.KindVM] when it is empty.
+	Kind guestconfig.Kind
 	VMID int
 	// Node is where the guest was last seen. It is a hint, and may be empty:
 	// a guest on another node is the same guest.
@@ -60,14 +37,14 @@ type Guest struct {
 	// are empty until the guest was seen complete for the first time.
 	SMBIOSUUID string
 	CTime      int64
-	// MACs tell a container instead, see [GuestConfig.MACs].
+	// MACs tell a container instead, see [guestconfig.Config.MACs].
 	MACs string
 }
 
 // GuestKind is the guest's kind, whose zero value means a VM.
-func (g Guest) GuestKind() Kind {
+func (g Guest) GuestKind() guestconfig.Kind {
 	if g.Kind == "" {
-		return KindVM
+		return guestconfig.KindVM
 	}
 	return g.Kind
 }
@@ -81,7 +58,7 @@ func (g Guest) String() string { return NameGuest(g.GuestKind(), g.VMID, "", g.N
 // grant is what one permission lets one call do. The digest is that of the
 // configuration which the gate read, for the calls that take one.
 type grant struct {
-	kind   Kind
+	kind   guestconfig.Kind
 	node   string
 	vmid   int
 	digest string
@@ -98,7 +75,7 @@ type PowerPermission interface {
 	spend() (grant, error)
 	// Config is the configuration that the gate read, nil for a guest of a node that is
 	// fenced.
-	Config() *GuestConfig
+	Config() *guestconfig.Config
 }
 
 // permission is a grant that can be spent once.
@@ -131,7 +108,7 @@ const permitLife = 2 * time.Second
 // permitLife.
 type Owned struct {
 	permission permission
-	config     *GuestConfig
+	config     *guestconfig.Config
 }
 
 func (o *Owned) spend() (grant, error) {
@@ -148,7 +125,7 @@ func (o *Owned) isLate(now time.Time) bool {
 }
 
 // Config is the configuration that the gate read, nil of no permission.
-func (o *Owned) Config() *GuestConfig {
+func (o *Owned) Config() *guestconfig.Config {
 	if o == nil {
 		return nil
 	}
@@ -215,13 +192,13 @@ func (g *Gate) Grant(guest Guest, s Sight) (*Owned, error) {
 }
 
 // grantFor is for the guest whose configuration was read.
-func grantFor(config *GuestConfig) grant {
+func grantFor(config *guestconfig.Config) grant {
 	return grant{kind: config.Kind, node: config.Node, vmid: config.VMID, digest: config.Digest}
 }
 
 // permit makes the permission for what was read. The configuration is there to be looked
 // at: whom the permission is for does not depend on it.
-func permit(seen grant, config *GuestConfig) *Owned {
+func permit(seen grant, config *guestconfig.Config) *Owned {
 	own := &Owned{config: config}
 	own.permission.grant, own.permission.granted = seen, true
 	return own

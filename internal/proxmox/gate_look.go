@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
@@ -76,7 +77,7 @@ func (g *Gate) place(ctx context.Context, guest Guest, node string, missed error
 		return Sight{}, "", err
 	}
 	if listed && resource.Type != string(guest.GuestKind()) {
-		return Sight{standing: Stranger, node: resource.Node, detail: "the id is a " + Kind(resource.Type).String() + "'s now"}, "", nil
+		return Sight{standing: Stranger, node: resource.Node, detail: "the id is a " + guestconfig.Kind(resource.Type).String() + "'s now"}, "", nil
 	}
 	if listed && (resource.Node != node || missed == nil) {
 		return Sight{}, resource.Node, nil

@@ -5,6 +5,8 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
 // Perform makes one mutation of a guest of ours: it asks the gate, makes the call, and
@@ -13,12 +15,12 @@ import (
 // returns the permission that was used last, for what the gate read; nil where that
 // refused.
 func (g *Gate) Perform(ctx context.Context, guest Guest, own *Owned, call func(*Owned) error) (*Owned, error) {
-	return g.PerformAt(ctx, Site{}, guest, own, call)
+	return g.PerformAt(ctx, limiter.Site{}, guest, own, call)
 }
 
 // PerformAt is [Gate.Perform] for a heavy task, which waits until there is room for it. A
 // permission that grew old meanwhile is not used.
-func (g *Gate) PerformAt(ctx context.Context, at Site, guest Guest, own *Owned, call func(*Owned) error) (*Owned, error) {
+func (g *Gate) PerformAt(ctx context.Context, at limiter.Site, guest Guest, own *Owned, call func(*Owned) error) (*Owned, error) {
 	var used *Owned
 	err := g.c.Retry(ctx, func() (again bool, err error) {
 		used = nil
@@ -79,7 +81,7 @@ func (g *Gate) ownMarked(ctx context.Context, guest Guest) (*Owned, error) {
 	return g.Grant(guest, s)
 }
 
-func markOf(config *GuestConfig) (codec.Marker, bool) {
+func markOf(config *guestconfig.Config) (codec.Marker, bool) {
 	if config == nil {
 		return codec.Marker{}, false
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // Standing is how a guest stands to what is known of it.
@@ -60,7 +61,7 @@ func (s Standing) Lost() bool { return s == Stranger || s == Gone }
 // OwnershipError is the gate's refusal.
 type OwnershipError struct {
 	Standing Standing
-	Kind     Kind
+	Kind     guestconfig.Kind
 	VMID     int
 	// Node is where the guest was seen, if it was.
 	Node string
@@ -109,15 +110,15 @@ func (e *OwnershipError) text() string {
 }
 
 // birthmark is what tells a guest of ours whose marker is gone.
-func birthmark(kind Kind) string {
-	if kind == KindContainer {
+func birthmark(kind guestconfig.Kind) string {
+	if kind == guestconfig.KindContainer {
 		return "its network interfaces' addresses"
 	}
 	return "its smbios1 UUID and creation time"
 }
 
 // NameGuest names a guest for a human: VM 110 "web" on pve1.
-func NameGuest(kind Kind, vmid int, name, node string) string {
+func NameGuest(kind guestconfig.Kind, vmid int, name, node string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s %d", kind, vmid)
 	if name != "" {
@@ -134,7 +135,7 @@ func NameGuest(kind Kind, vmid int, name, node string) string {
 type Sight struct {
 	standing Standing
 	node     string
-	config   *GuestConfig
+	config   *guestconfig.Config
 	detail   string
 	// seen is the guest that was read, and used is set once a permission was granted on
 	// it: one look is good for one.
@@ -151,13 +152,13 @@ func (s Sight) Standing() Standing { return s.standing }
 func (s Sight) Node() string { return s.node }
 
 // Config is what was read, nil where it could not be.
-func (s Sight) Config() *GuestConfig { return s.config }
+func (s Sight) Config() *guestconfig.Config { return s.config }
 
 // Detail says more about what was found, for a human.
 func (s Sight) Detail() string { return s.detail }
 
 // judge decides how a guest stands whose configuration was read.
-func judge(guest Guest, config *GuestConfig) Sight {
+func judge(guest Guest, config *guestconfig.Config) Sight {
 	s := Sight{
 		node: config.Node, config: config, used: &atomic.Bool{},
 		seen: grantFor(config),
@@ -185,8 +186,8 @@ func judge(guest Guest, config *GuestConfig) Sight {
 // sameMachine reports whether it is the guest that was seen before. The creation
 // time alone would not do: a clone inherits its template's. Of a container PVE
 // keeps nothing but the addresses that it made up for its network interfaces.
-func sameMachine(guest Guest, config *GuestConfig) bool {
-	if config.Kind == KindContainer {
+func sameMachine(guest Guest, config *guestconfig.Config) bool {
+	if config.Kind == guestconfig.KindContainer {
 		return guest.MACs != "" && guest.MACs == config.MACs()
 	}
 	return guest.SMBIOSUUID != "" &&
@@ -198,7 +199,7 @@ func sameMachine(guest Guest, config *GuestConfig) bool {
 // disk or with the last. A destroyed VM ends as one, when its disks are gone
 // and its configuration not yet. A guest that was complete before is not the
 // one that is being made now.
-func IsStub(guest Guest, config *GuestConfig) bool {
+func IsStub(guest Guest, config *guestconfig.Config) bool {
 	switch config.Lock() {
 	case "destroyed":
 		return true
@@ -219,7 +220,7 @@ func HasStanding(err error, standing Standing) bool {
 
 // LockedError says that the guest is held by an operation of PVE.
 type LockedError struct {
-	Kind Kind
+	Kind guestconfig.Kind
 	VMID int
 	Node string
 	Lock string

@@ -4,8 +4,10 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/limiter"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
@@ -278,5 +280,31 @@ func TestALookPermitsOneChange(t *testing.T) {
 	}
 	if _, err := c.Gate.Grant(guest, s); !errors.Is(err, ErrPermissionSpent) {
 		t.Errorf("a second permission: %v", err)
+	}
+}
+
+// TestPermissionOfTheQueue: a heavy task that had to wait uses no permission of before,
+// whatever the digest says.
+func TestPermissionOfTheQueue(t *testing.T) {
+	t.Parallel()
+	upid := pvetest.UPIDOf("qmmove", "10000")
+	ours := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}, "scsi0", "local:10000/vm-10000-disk-0.qcow2,size=4G"))
+	moved := pvetest.Steps(pvetest.On("POST /nodes/pve1/qemu/10000/move_disk").Data(upid), pvetest.TaskSteps(upid, "OK"))
+	for waited, list := range map[time.Duration][]pvetest.Step{
+		permitLife:     pvetest.Steps(ours, moved),
+		2 * permitLife: pvetest.Steps(ours, ours, moved),
+	} {
+		c := script(t, list...)
+		own, err := c.Gate.Own(t.Context(), ourGuest())
+		pvetest.NoError(t, err)
+		pvetest.NoError(t, c.Clock.Sleep(t.Context(), waited))
+		_, err = c.Gate.PerformAt(t.Context(), limiter.Site{Node: "pve1"}, ourGuest(), own, func(own *Owned) error {
+			upid, err := c.VMs.MoveDisk(t.Context(), &OwnedVolume{own, "scsi0"}, "fast", "")
+			if err == nil {
+				_, err = c.Tasks.Wait(t.Context(), upid, WaitOptions{})
+			}
+			return err
+		})
+		pvetest.NoError(t, err)
 	}
 }

@@ -3,10 +3,9 @@ package proxmox
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // A guest's configuration may name a volume that another guest owns. Proxmox VE moves, grows,
@@ -42,7 +41,7 @@ func (v *OwnedVolumes) open() (own *Owned, slots []string) {
 
 // ForeignVolumeError is the gate's refusal of a volume that the guest does not own.
 type ForeignVolumeError struct {
-	Kind Kind
+	Kind guestconfig.Kind
 	// VMID is the guest that has the volume in Slot.
 	VMID         int
 	Slot, Volume string
@@ -89,7 +88,7 @@ func (g *Gate) OwnVolumes(ctx context.Context, own *Owned, slots ...string) (*Ow
 }
 
 // checkOwner wants the volume in a slot to belong to a VMID.
-func (g *Gate) checkOwner(ctx context.Context, config *GuestConfig, slot string, vmid int) error {
+func (g *Gate) checkOwner(ctx context.Context, config *guestconfig.Config, slot string, vmid int) error {
 	volid := codec.VolumeIn(config.Get(slot))
 	if volid == "" {
 		return fmt.Errorf("%s has no storage volume in %s", NameGuest(config.Kind, config.VMID, "", config.Node), slot)
@@ -107,25 +106,4 @@ func (g *Gate) checkOwner(ctx context.Context, config *GuestConfig, slot string,
 		return &ForeignVolumeError{Kind: config.Kind, VMID: config.VMID, Slot: slot, Volume: volid, Owner: owner}
 	}
 	return nil
-}
-
-// Volumes are the ids of the storage volumes in force, by slot: disks, EFI disk, TPM state, root
-// volume, mount points and unused volumes. CD-ROM drives, bind mounts and devices are left out.
-func (c *GuestConfig) Volumes() map[string]string {
-	volumes := map[string]string{}
-	for slot, value := range c.Current {
-		if volid := codec.VolumeIn(value); volid != "" && (VolumeSlots.Has(slot) || IsMount(slot) || UnusedSlots.Has(slot)) {
-			volumes[slot] = volid
-		}
-	}
-	for slot := range c.CDROMs() {
-		delete(volumes, slot)
-	}
-	return volumes
-}
-
-// ForeignSlots are the slots whose volume has another guest's VMID in its name, sorted.
-func (c *GuestConfig) ForeignSlots() []string {
-	volumes := c.Volumes()
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(volumes)), func(slot string) bool { return !codec.IsForeign(volumes[slot], c.VMID) })
 }

@@ -12,18 +12,19 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
 // GuestService is what the services of both kinds of guests have in common.
 type GuestService struct {
 	c    *Client
-	kind Kind
+	kind guestconfig.Kind
 }
 
 // Guests is the service for a kind of guests.
-func (c *Client) Guests(kind Kind) *GuestService {
-	if kind == KindContainer {
+func (c *Client) Guests(kind guestconfig.Kind) *GuestService {
+	if kind == guestconfig.KindContainer {
 		return &c.Containers.GuestService
 	}
 	return &c.VMs.GuestService
@@ -31,13 +32,13 @@ func (c *Client) Guests(kind Kind) *GuestService {
 
 // Pending reads the configuration of a guest of either kind: values in force,
 // pending changes and the digest in one call.
-func (c *Client) Pending(ctx context.Context, kind Kind, node string, vmid int) (*GuestConfig, error) {
+func (c *Client) Pending(ctx context.Context, kind guestconfig.Kind, node string, vmid int) (*guestconfig.Config, error) {
 	return c.Guests(kind).Pending(ctx, node, vmid)
 }
 
 // Status reads the state of a guest of either kind, paused or not. It is a
 // protected call: use it only where that is needed.
-func (c *Client) Status(ctx context.Context, kind Kind, node string, vmid int) (GuestStatus, error) {
+func (c *Client) Status(ctx context.Context, kind guestconfig.Kind, node string, vmid int) (GuestStatus, error) {
 	return c.Guests(kind).Status(ctx, node, vmid)
 }
 
@@ -123,15 +124,15 @@ func (s *GuestService) Status(ctx context.Context, node string, vmid int) (Guest
 }
 
 // Config reads a guest's configuration with pending changes merged in.
-func (s *GuestService) Config(ctx context.Context, node string, vmid int) (*GuestConfig, error) {
+func (s *GuestService) Config(ctx context.Context, node string, vmid int) (*guestconfig.Config, error) {
 	var values map[string]json.RawMessage
 	if err := s.c.get(ctx, s.path(node, vmid, "config"), nil, &values); err != nil {
 		return nil, err
 	}
-	config := newGuestConfig(s.kind, node, vmid)
+	config := guestconfig.New(s.kind, node, vmid)
 	for key, raw := range values {
 		if value, err := codec.Scalar(raw); err == nil {
-			config.set(key, value)
+			config.Set(key, value)
 		}
 	}
 	return config, nil
@@ -139,7 +140,7 @@ func (s *GuestService) Config(ctx context.Context, node string, vmid int) (*Gues
 
 // Pending reads a guest's configuration: values in force, pending changes and the
 // digest in one call.
-func (s *GuestService) Pending(ctx context.Context, node string, vmid int) (*GuestConfig, error) {
+func (s *GuestService) Pending(ctx context.Context, node string, vmid int) (*guestconfig.Config, error) {
 	var items []struct {
 		Key     string      `json:"key"`
 		Value   *codec.Text `json:"value"`
@@ -150,10 +151,10 @@ func (s *GuestService) Pending(ctx context.Context, node string, vmid int) (*Gue
 	if err := s.c.get(ctx, s.path(node, vmid, "pending"), nil, &items); err != nil {
 		return nil, err
 	}
-	config := newGuestConfig(s.kind, node, vmid)
+	config := guestconfig.New(s.kind, node, vmid)
 	for _, item := range items {
 		if item.Value != nil {
-			config.set(item.Key, string(*item.Value))
+			config.Set(item.Key, string(*item.Value))
 		}
 		if item.Pending != nil {
 			config.Pending[item.Key] = string(*item.Pending)
@@ -189,7 +190,7 @@ type CloneRequest struct {
 }
 
 // nameParams are what PVE calls a guest's name.
-var nameParams = map[Kind]string{KindVM: "name", KindContainer: "hostname"}
+var nameParams = map[guestconfig.Kind]string{guestconfig.KindVM: "name", guestconfig.KindContainer: "hostname"}
 
 // Clone starts a clone. No guest of that id may exist, so it needs no
 // permission of the gate; an id outside the client's range is refused before
@@ -228,13 +229,13 @@ type RestoreRequest struct {
 // a system UUID of its own. No guest of that id may exist, so it needs no permission of the
 // gate; an id outside the client's range is refused before any call. The task carries the
 // new guest's id. PVE writes name and description when the data is there; where it fails it
-// removes a container, and leaves of a VM one without anything ([GuestConfig.IsBlank]).
+// removes a container, and leaves of a VM one without anything ([guestconfig.Config.IsBlank]).
 func (s *GuestService) Restore(ctx context.Context, r RestoreRequest) (codec.UPID, error) {
 	if allowed := s.c.VMIDRange(); !allowed.Contains(r.VMID) {
 		return codec.UPID{}, &OutOfRangeError{VMID: r.VMID, Range: allowed}
 	}
 	params := url.Values{"vmid": {strconv.Itoa(r.VMID)}, "unique": {codec.FormatBool(true)}}
-	if s.kind == KindContainer {
+	if s.kind == guestconfig.KindContainer {
 		params.Set("ostemplate", r.Archive)
 		params.Set("restore", codec.FormatBool(true))
 	} else {
@@ -285,4 +286,27 @@ func (s *GuestService) CanSnapshot(ctx context.Context, node string, vmid int) (
 	}
 	err := s.c.get(ctx, s.path(node, vmid, "feature"), url.Values{"feature": {"snapshot"}}, &answer)
 	return bool(answer.HasFeature), err
+}
+
+// SnapshotsByVolume names the snapshots of a guest that refer to each volume or ISO image, by
+// volume id. It takes one call, and one more for each snapshot.
+func (s *GuestService) SnapshotsByVolume(ctx context.Context, node string, vmid int) (map[string][]string, error) {
+	snapshots, err := s.Snapshots(ctx, node, vmid)
+	if err != nil {
+		return nil, err
+	}
+	names := map[string][]string{}
+	for _, snapshot := range snapshots {
+		var values map[string]json.RawMessage
+		if err := s.c.get(ctx, s.path(node, vmid, "snapshot", snapshot.Name, "config"), nil, &values); err != nil {
+			return nil, fmt.Errorf("read snapshot %s: %w", snapshot.Name, err)
+		}
+		for slot, raw := range values {
+			value, err := codec.Scalar(raw)
+			if volid := codec.VolumeIn(value); err == nil && volid != "" && (guestconfig.VolumeSlots.Has(slot) || guestconfig.IsMount(slot)) {
+				names[volid] = append(names[volid], snapshot.Name)
+			}
+		}
+	}
+	return names, nil
 }

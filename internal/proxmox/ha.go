@@ -13,6 +13,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
@@ -88,9 +89,9 @@ func (r HAResource) Settings() map[string]string {
 }
 
 // HASID is the id of a guest's HA resource.
-func HASID(kind Kind, vmid int) string {
+func HASID(kind guestconfig.Kind, vmid int) string {
 	prefix := "vm:"
-	if kind == KindContainer {
+	if kind == guestconfig.KindContainer {
 		prefix = "ct:"
 	}
 	return prefix + strconv.Itoa(vmid)
@@ -204,7 +205,7 @@ func (b HABinding) Allows(node string) bool { return b.Name == "" || slices.Cont
 
 // Binding finds the strict node-affinity rule of a guest, before PVE 9 its restricted
 // group. It needs Sys.Audit on /.
-func (s *HAService) Binding(ctx context.Context, kind Kind, vmid int) (HABinding, error) {
+func (s *HAService) Binding(ctx context.Context, kind guestconfig.Kind, vmid int) (HABinding, error) {
 	var rules []struct {
 		Name    string     `json:"rule"`
 		Nodes   string     `json:"nodes"`
@@ -256,7 +257,7 @@ func (s *HAService) Groups(ctx context.Context) ([]HAGroup, error) {
 	return groups, err
 }
 
-func (s *HAService) groupOf(ctx context.Context, kind Kind, vmid int) (HABinding, error) {
+func (s *HAService) groupOf(ctx context.Context, kind guestconfig.Kind, vmid int) (HABinding, error) {
 	var resources []struct {
 		SID   string `json:"sid"`
 		Group string `json:"group"`

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // Look is what a refresh learns of a guest.
@@ -18,7 +19,7 @@ type Look struct {
 	// Node is where the guest was seen, "" where it was not.
 	Node string
 	// Config is nil when it could not be read.
-	Config *GuestConfig
+	Config *guestconfig.Config
 	// Status is the live state of a guest of ours; its zero value otherwise.
 	Status GuestStatus
 	// Detail says more about what was found, for a human.
@@ -97,7 +98,7 @@ func readEach[T any](items []T, read func(T)) {
 // reading the configuration of each. More than one is possible only where
 // somebody wrote a marker by hand. It fails if it found none and could not read
 // them all.
-func (c *Client) FindByUID(ctx context.Context, kind Kind, uid string) ([]Guest, error) {
+func (c *Client) FindByUID(ctx context.Context, kind guestconfig.Kind, uid string) ([]Guest, error) {
 	ctx = c.Proving(ctx) // That there is none is believed.
 	resources, err := c.Cluster.Resources(ctx, "vm")
 	if err != nil {
@@ -116,7 +117,7 @@ func (c *Client) FindByUID(ctx context.Context, kind Kind, uid string) ([]Guest,
 
 type search struct {
 	c    *Client
-	kind Kind
+	kind guestconfig.Kind
 	uid  string
 
 	mu    sync.Mutex

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
@@ -172,20 +173,20 @@ func TestFindByUID(t *testing.T) {
 		map[string]any{"type": "lxc", "vmid": 10002, "node": "pve1"},
 	})
 	c := script(t, guests, pvetest.OursHere)
-	found, err := c.FindByUID(t.Context(), KindVM, pvetest.UIDA)
+	found, err := c.FindByUID(t.Context(), guestconfig.KindVM, pvetest.UIDA)
 	if err != nil || len(found) != 1 || found[0] != ourGuest() {
 		t.Errorf("got %+v, %v", found, err)
 	}
-	found, err = script(t, guests, pvetest.OursHere).FindByUID(t.Context(), KindVM, pvetest.UIDB)
+	found, err = script(t, guests, pvetest.OursHere).FindByUID(t.Context(), guestconfig.KindVM, pvetest.UIDB)
 	if err != nil || len(found) != 0 {
 		t.Errorf("another uid: %+v, %v", found, err)
 	}
 	template := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}, "template", "1"))
-	found, err = script(t, guests, template).FindByUID(t.Context(), KindVM, pvetest.UIDA)
+	found, err = script(t, guests, template).FindByUID(t.Context(), guestconfig.KindVM, pvetest.UIDA)
 	if err != nil || len(found) != 0 {
 		t.Errorf("a template: %+v, %v", found, err)
 	}
-	found, err = script(t, guests, pvetest.On(pvetest.ReadGuest).Fail(595, "No route to host")).FindByUID(t.Context(), KindVM, pvetest.UIDA)
+	found, err = script(t, guests, pvetest.On(pvetest.ReadGuest).Fail(595, "No route to host")).FindByUID(t.Context(), guestconfig.KindVM, pvetest.UIDA)
 	if err == nil || !strings.Contains(err.Error(), "VM 10000") || len(found) != 0 {
 		t.Errorf("a node that does not answer: %+v, %v; want an error, for it is not proven that there is none", found, err)
 	}

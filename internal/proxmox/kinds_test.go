@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
@@ -18,20 +19,20 @@ func TestParseDevice(t *testing.T) {
 	t.Parallel()
 
 	for _, test := range []struct {
-		kind        Kind
+		kind        guestconfig.Kind
 		slot, value string
-		want        Link
+		want        guestconfig.Link
 		ok          bool
 	}{
-		{KindVM, "net0", "virtio=BC:24:11:00:00:01,bridge=vmbr0,link_down=1", Link{MAC: "BC:24:11:00:00:01", Bridge: "vmbr0", LinkDown: true}, true},
-		{KindVM, "net1", "model=e1000,bridge=vmbr1", Link{Bridge: "vmbr1"}, true},
-		{KindContainer, "net0", "name=eth0,bridge=vmbr0,hwaddr=BC:24:11:00:00:02,link_down=0", Link{MAC: "BC:24:11:00:00:02", Bridge: "vmbr0"}, true},
-		{KindVM, "scsi0", "local:1,size=1G", Link{}, false},
-		{KindVM, "network", "virtio,bridge=vmbr0", Link{}, false},
-		{KindContainer, "net0", "name=eth0,name=eth1", Link{}, false},
-		{KindVM, "net0", "virtio=BC:24:11:00:00:01,virtio=BC:24:11:00:00:02", Link{}, false},
+		{guestconfig.KindVM, "net0", "virtio=BC:24:11:00:00:01,bridge=vmbr0,link_down=1", guestconfig.Link{MAC: "BC:24:11:00:00:01", Bridge: "vmbr0", LinkDown: true}, true},
+		{guestconfig.KindVM, "net1", "model=e1000,bridge=vmbr1", guestconfig.Link{Bridge: "vmbr1"}, true},
+		{guestconfig.KindContainer, "net0", "name=eth0,bridge=vmbr0,hwaddr=BC:24:11:00:00:02,link_down=0", guestconfig.Link{MAC: "BC:24:11:00:00:02", Bridge: "vmbr0"}, true},
+		{guestconfig.KindVM, "scsi0", "local:1,size=1G", guestconfig.Link{}, false},
+		{guestconfig.KindVM, "network", "virtio,bridge=vmbr0", guestconfig.Link{}, false},
+		{guestconfig.KindContainer, "net0", "name=eth0,name=eth1", guestconfig.Link{}, false},
+		{guestconfig.KindVM, "net0", "virtio=BC:24:11:00:00:01,virtio=BC:24:11:00:00:02", guestconfig.Link{}, false},
 	} {
-		if got, ok := ParseDevice(test.kind, test.slot, test.value); got != test.want || ok != test.ok {
+		if got, ok := guestconfig.ParseDevice(test.kind, test.slot, test.value); got != test.want || ok != test.ok {
 			t.Errorf("%s %s=%s: %+v, %v", test.kind, test.slot, test.value, got, ok)
 		}
 	}

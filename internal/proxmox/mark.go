@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // Mark writes our marker into the description of a guest that lacks it: one that
@@ -57,7 +58,7 @@ func (g *Gate) unmarked(ctx context.Context, guest Guest) (*Owned, error) {
 }
 
 // Claim writes our marker, as an unfinished guest's, into what PVE has left of a VM that it
-// could not restore, for that to be destroyed. It has nothing else ([GuestConfig.IsBlank]),
+// could not restore, for that to be destroyed. It has nothing else ([guestconfig.Config.IsBlank]),
 // and the caller's own task made it.
 func (c *Client) Claim(ctx context.Context, guest Guest) error {
 	if err := c.Gate.CheckRange(guest); err != nil {
@@ -85,7 +86,7 @@ func (c *Client) Claim(ctx context.Context, guest Guest) error {
 type Completion struct{ own *Owned }
 
 // Config is the configuration that the gate read before the start.
-func (c *Completion) Config() *GuestConfig { return c.own.Config() }
+func (c *Completion) Config() *guestconfig.Config { return c.own.Config() }
 
 // Completion permits the end of a creation after the start of its guest, for which the
 // permission was used.
@@ -99,7 +100,7 @@ func (o *Owned) Completion() *Completion {
 // that was killed leaves a guest that names itself as unfinished. Without a
 // completion, or when somebody has changed the configuration since, the gate is
 // asked anew. It returns what the gate read before.
-func (c *Client) Complete(ctx context.Context, guest Guest, completion *Completion) (*GuestConfig, error) {
+func (c *Client) Complete(ctx context.Context, guest Guest, completion *Completion) (*guestconfig.Config, error) {
 	var own *Owned
 	if completion != nil {
 		own = completion.own

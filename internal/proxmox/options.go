@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/proxmox/limiter"
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
@@ -23,7 +24,7 @@ type Options struct {
 	// twice. Empty means that the highest id in use is all there is to go by.
 	LedgerPool string
 	// Limits bounds what runs at once.
-	Limits Limits
+	Limits limiter.Limits
 	// Aliases is nil where no other provider configuration is known.
 	Aliases Aliases
 }
@@ -64,17 +65,6 @@ func NewVMIDRange(first, last int, except []int) VMIDRange {
 		}
 	}
 	return r
-}
-
-// Limits bounds concurrency.
-type Limits struct {
-	// Requests is the number of HTTP requests in flight (16 if it is zero).
-	Requests int
-	// TasksPerNode is the number of heavy tasks that run on one node. If it is zero,
-	// there are as many as are asked for, and fewer once PVE shows that it cannot.
-	TasksPerNode int
-	// TasksPerStorage is the same for those that use one storage.
-	TasksPerStorage int
 }
 
 // Configured reports whether a range was given at all.

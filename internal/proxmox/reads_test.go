@@ -9,6 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
@@ -19,7 +20,7 @@ func TestHABinding(t *testing.T) {
 		c := newCluster(t, version)
 		for strict, name := range []string{"loose", "strict"} {
 			vmid := 500 + strict
-			sid := proxmox.HASID(proxmox.KindVM, vmid)
+			sid := proxmox.HASID(guestconfig.KindVM, vmid)
 			pvetest.NoError(t, c.hand.CreateVM(t.Context(), "pve1", vmid, byhand.Params{}))
 			if version == "8.4" {
 				c.post(t, "/cluster/ha/groups", byhand.Params{"group": name, "nodes": "pve1:2,pve2", "restricted": strict})
@@ -30,7 +31,7 @@ func TestHABinding(t *testing.T) {
 			c.post(t, "/cluster/ha/rules", byhand.Params{"rule": name, "type": "node-affinity", "resources": sid, "nodes": "pve1:2,pve2", "strict": strict})
 		}
 		for vmid, name := range map[int]string{500: "", 501: "strict"} {
-			binding, err := c.HA.Binding(t.Context(), proxmox.KindVM, vmid)
+			binding, err := c.HA.Binding(t.Context(), guestconfig.KindVM, vmid)
 			if err != nil || binding.Name != name || !binding.Allows("pve1") || binding.Allows("pve3") != (name == "") {
 				t.Errorf("%d is bound by %+v, %v", vmid, binding, err)
 			}
@@ -52,7 +53,7 @@ func TestBackupConfig(t *testing.T) {
 	}
 	config, err := c.Storage.BackupConfig(t.Context(), "pve1", backups[i].VolID)
 	pvetest.NoError(t, err)
-	if has := config.Current; config.Kind != proxmox.KindVM || has["description"] != notes || has["scsi0"] == "" || has["scsi1"] != "" {
+	if has := config.Current; config.Kind != guestconfig.KindVM || has["description"] != notes || has["scsi0"] == "" || has["scsi1"] != "" {
 		t.Errorf("it holds a %s with %q", config.Kind, has)
 	}
 }

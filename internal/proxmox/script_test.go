@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"testing"
 
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
@@ -37,7 +38,7 @@ func fakeClient(t *testing.T, handler http.Handler, change ...func(*Options)) *C
 }
 
 func ourGuest() Guest {
-	return Guest{Kind: KindVM, VMID: 10000, Node: "pve1", UID: pvetest.UIDA, SMBIOSUUID: pvetest.UUID, CTime: pvetest.CTime}
+	return Guest{Kind: guestconfig.KindVM, VMID: 10000, Node: "pve1", UID: pvetest.UIDA, SMBIOSUUID: pvetest.UUID, CTime: pvetest.CTime}
 }
 
 // tire has the context end as soon as the client waits for something.
@@ -49,5 +50,5 @@ func tire(t *testing.T, c *Client) context.Context {
 const ctConfigCall = "GET /nodes/pve1/lxc/10000/pending"
 
 func ctGuest() Guest {
-	return Guest{Kind: KindContainer, VMID: 10000, Node: "pve1", UID: pvetest.UIDA}
+	return Guest{Kind: guestconfig.KindContainer, VMID: 10000, Node: "pve1", UID: pvetest.UIDA}
 }

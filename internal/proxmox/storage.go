@@ -13,6 +13,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // StorageService reads storages.
@@ -36,7 +37,7 @@ type NodeStorage struct {
 	Used    codec.Int  `json:"used"`
 	Avail   codec.Int  `json:"avail"`
 	// Formats is filled by [StorageService.List] only.
-	Formats DiskFormats `json:"format"`
+	Formats codec.DiskFormats `json:"format"`
 }
 
 // ZFS is the type of the one kind of storage whose volumes PVE replicates.
@@ -158,10 +159,10 @@ func findVolume(
 
 // KindOf is the kind of the guest that a backup is of, "" where its name does not tell:
 // backup/vzdump-lxc-110-….tar.zst, or backup/ct/110/… on a Proxmox Backup Server.
-func KindOf(backup string) Kind {
+func KindOf(backup string) guestconfig.Kind {
 	_, name, _ := strings.Cut(backup, ":")
-	for prefix, kind := range map[string]Kind{
-		"backup/vzdump-qemu-": KindVM, "backup/vm/": KindVM, "backup/vzdump-lxc-": KindContainer, "backup/ct/": KindContainer,
+	for prefix, kind := range map[string]guestconfig.Kind{
+		"backup/vzdump-qemu-": guestconfig.KindVM, "backup/vm/": guestconfig.KindVM, "backup/vzdump-lxc-": guestconfig.KindContainer, "backup/ct/": guestconfig.KindContainer,
 	} {
 		if strings.HasPrefix(name, prefix) {
 			return kind
@@ -185,12 +186,12 @@ func OwnerOf(backup string) string {
 // BackupConfig reads the configuration of the guest that is in a backup, without the disks of
 // a VM that are not. It needs VM.Backup
 // on that guest's id, and Datastore.AllocateSpace on the storage, as restoring it does.
-func (s *StorageService) BackupConfig(ctx context.Context, node, volid string) (*GuestConfig, error) {
+func (s *StorageService) BackupConfig(ctx context.Context, node, volid string) (*guestconfig.Config, error) {
 	var file string
 	if err := s.c.get(ctx, at("nodes", node, "vzdump", "extractconfig"), url.Values{"volume": {volid}}, &file); err != nil {
 		return nil, err
 	}
-	config := newGuestConfig(KindOf(volid), node, 0)
+	config := guestconfig.New(KindOf(volid), node, 0)
 	var notes []string
 	for line := range strings.Lines(file) {
 		line = strings.TrimRight(line, "\n")
@@ -202,11 +203,11 @@ func (s *StorageService) BackupConfig(ctx context.Context, node, volid string) (
 			notes = append(notes, note)
 		}
 		if key, value, isSetting := strings.Cut(line, ": "); isSetting && !strings.HasPrefix(line, "#") {
-			config.set(key, value)
+			config.Set(key, value)
 		}
 	}
 	if len(notes) > 0 {
-		config.set("description", strings.Join(notes, "\n"))
+		config.Set("description", strings.Join(notes, "\n"))
 	}
 	for slot, disk := range config.Disks() {
 		if included, told := disk.Get("backup"); told && included == "0" {

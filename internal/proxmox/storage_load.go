@@ -16,6 +16,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/limiter"
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
@@ -281,7 +282,7 @@ func (s *StorageService) load(ctx context.Context, to File, from Source, before 
 	defer s.c.View.dropFiles(to.Storage, 0)
 	attempts := 0
 	err = s.c.Retry(ctx, func() (again bool, _ error) {
-		err := s.c.Heavy(ctx, Site{Node: to.Node, Storages: []string{to.Storage}}, func(ctx context.Context) error {
+		err := s.c.Heavy(ctx, limiter.Site{Node: to.Node, Storages: []string{to.Storage}}, func(ctx context.Context) error {
 			if by, err = s.begin(ctx, to, from, before); err != nil {
 				return err
 			}

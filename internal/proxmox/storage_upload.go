@@ -12,6 +12,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/limiter"
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
@@ -112,7 +113,7 @@ func (s *StorageService) store(ctx context.Context, u Upload, failed *StoreError
 
 // upload sends the file once, and waits until it is in its place.
 func (s *StorageService) upload(ctx context.Context, u Upload, failed *StoreError) error {
-	return s.c.Heavy(ctx, Site{Node: u.Node, Storages: []string{u.Storage}}, func(ctx context.Context) error {
+	return s.c.Heavy(ctx, limiter.Site{Node: u.Node, Storages: []string{u.Storage}}, func(ctx context.Context) error {
 		upid, err := s.send(ctx, u)
 		if _, answered := apierrors.Answer(err); !answered || apierrors.IsLostAnswer(err) {
 			failed.Refused = false

@@ -4,14 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // VolumeUser is a VM that names a volume in its configuration.
@@ -26,7 +25,7 @@ type VolumeUser struct {
 }
 
 func (u VolumeUser) String() string {
-	return fmt.Sprintf("%s (at %s)", NameGuest(KindVM, u.VMID, u.Name, u.Node), u.Slot)
+	return fmt.Sprintf("%s (at %s)", NameGuest(guestconfig.KindVM, u.VMID, u.Name, u.Node), u.Slot)
 }
 
 // UnaskedError says that VMs may use a volume: they are on a node that cannot be
@@ -68,7 +67,9 @@ func (s *StorageService) VolumeUsers(ctx context.Context, node string, shared bo
 	if !shared {
 		census.node = node
 	}
-	guests = slices.DeleteFunc(guests, func(guest Resource) bool { return guest.Type != string(KindVM) || !shared && guest.Node != node })
+	guests = slices.DeleteFunc(guests, func(guest Resource) bool {
+		return guest.Type != string(guestconfig.KindVM) || !shared && guest.Node != node
+	})
 	readEach(guests, func(guest Resource) { census.ask(ctx, guest) })
 	return census.result()
 }
@@ -82,7 +83,9 @@ func (s *StorageService) SnapshotUsers(ctx context.Context, node string, onAllNo
 	if err != nil {
 		return nil, err
 	}
-	guests = slices.DeleteFunc(guests, func(guest Resource) bool { return guest.Type != string(KindVM) || !onAllNodes && guest.Node != node })
+	guests = slices.DeleteFunc(guests, func(guest Resource) bool {
+		return guest.Type != string(guestconfig.KindVM) || !onAllNodes && guest.Node != node
+	})
 	var (
 		mu    sync.Mutex
 		users []string
@@ -96,7 +99,7 @@ func (s *StorageService) SnapshotUsers(ctx context.Context, node string, onAllNo
 		if len(snapshots[volid]) > 0 {
 			snapshots, err = read(ctx)
 		}
-		name := NameGuest(KindVM, guest.VMID, guest.Name, guest.Node)
+		name := NameGuest(guestconfig.KindVM, guest.VMID, guest.Name, guest.Node)
 		mu.Lock()
 		defer mu.Unlock()
 		if err != nil && !apierrors.IsPermission(err) && !apierrors.IsNotFound(err) {
@@ -137,7 +140,7 @@ func (v *volumeCensus) ask(ctx context.Context, guest Resource) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if err != nil {
-		err = fmt.Errorf("%s may use %s: %w", NameGuest(KindVM, guest.VMID, guest.Name, guest.Node), v.volid, err)
+		err = fmt.Errorf("%s may use %s: %w", NameGuest(guestconfig.KindVM, guest.VMID, guest.Name, guest.Node), v.volid, err)
 	}
 	switch {
 	case apierrors.IsUnavailable(err), HasStanding(err, Unreachable):
@@ -168,17 +171,17 @@ func (v *volumeCensus) result() ([]VolumeUser, error) {
 // drives is a VM's configuration as it was at most five seconds ago; nil where the
 // token may not read it. That there is no such VM is an error, which is not kept:
 // another one may get the id.
-func (v *View) drives(ctx context.Context, node string, vmid int) (*GuestConfig, error) {
-	return shared(ctx, v, drivesKey(node, vmid), func(ctx context.Context) (*GuestConfig, error) {
+func (v *View) drives(ctx context.Context, node string, vmid int) (*guestconfig.Config, error) {
+	return shared(ctx, v, drivesKey(node, vmid), func(ctx context.Context) (*guestconfig.Config, error) {
 		return v.c.readDrives(ctx, node, vmid)
 	})
 }
 
-func drivesKey(node string, vmid int) viewKey[*GuestConfig] {
-	return viewKey[*GuestConfig]{viewPlace{what: "drives", node: node, id: strconv.Itoa(vmid), life: drivesLife}}
+func drivesKey(node string, vmid int) viewKey[*guestconfig.Config] {
+	return viewKey[*guestconfig.Config]{viewPlace{what: "drives", node: node, id: strconv.Itoa(vmid), life: drivesLife}}
 }
 
-func (c *Client) readDrives(ctx context.Context, node string, vmid int) (*GuestConfig, error) {
+func (c *Client) readDrives(ctx context.Context, node string, vmid int) (*guestconfig.Config, error) {
 	config, err := c.VMs.Pending(ctx, node, vmid)
 	if apierrors.IsPermission(err) {
 		return nil, nil
@@ -189,35 +192,11 @@ func (c *Client) readDrives(ctx context.Context, node string, vmid int) (*GuestC
 // ConfigElsewhere is the configuration of a guest that has left its node since the
 // list was read, as one does that migrates; nil where it is gone, or the token may
 // not read it.
-func (c *Client) ConfigElsewhere(ctx context.Context, guest Resource) (*GuestConfig, error) {
-	where := Guest{Kind: Kind(guest.Type), VMID: guest.VMID}
+func (c *Client) ConfigElsewhere(ctx context.Context, guest Resource) (*guestconfig.Config, error) {
+	where := Guest{Kind: guestconfig.Kind(guest.Type), VMID: guest.VMID}
 	s, err := c.Gate.Look(ctx, where)
 	if err == nil && s.standing == Unreachable {
 		err = c.Gate.Refusal(where, s)
 	}
 	return s.config, err
-}
-
-// SlotOf is the drive that holds a volume, in force or pending; "" for none.
-func (c *GuestConfig) SlotOf(volid string) string {
-	for _, values := range []map[string]string{c.Current, c.Pending} {
-		if slots := SlotsOf(values, volid); len(slots) > 0 {
-			return slots[0]
-		}
-	}
-	return ""
-}
-
-// SlotsOf are the drives among some values that hold a volume, sorted.
-func SlotsOf(values map[string]string, volid string) []string {
-	var slots []string
-	for _, key := range slices.Sorted(maps.Keys(values)) {
-		if !DiskSlots.Has(key) {
-			continue
-		}
-		if volume, _, _ := strings.Cut(values[key], ","); volume == volid || volume == "file="+volid {
-			slots = append(slots, key)
-		}
-	}
-	return slots
 }

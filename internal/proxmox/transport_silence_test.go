@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
@@ -37,7 +38,7 @@ func TestSilentNode(t *testing.T) {
 	var all sync.WaitGroup
 	for i := range 40 {
 		all.Go(func() {
-			if _, err := c.Pending(t.Context(), KindVM, "pve1", 100+i); !apierrors.IsUnavailable(err) {
+			if _, err := c.Pending(t.Context(), guestconfig.KindVM, "pve1", 100+i); !apierrors.IsUnavailable(err) {
 				t.Errorf("VM %d: %v", 100+i, err)
 			}
 		})
@@ -49,7 +50,7 @@ func TestSilentNode(t *testing.T) {
 	if most := int32(4); before > most {
 		t.Errorf("%d reads waited for the node, more than %d", before, most)
 	}
-	if _, err := c.Pending(t.Context(), KindVM, "pve1", 100); !apierrors.IsUnavailable(err) || asked.Load() != before {
+	if _, err := c.Pending(t.Context(), guestconfig.KindVM, "pve1", 100); !apierrors.IsUnavailable(err) || asked.Load() != before {
 		t.Errorf("it was asked again: %v", err)
 	}
 	if _, err := c.Nodes.List(t.Context()); err != nil {

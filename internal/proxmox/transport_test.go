@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
 const versionData = `{"version":"9.2.11","release":"9.2","repoid":"14a22df35955d97d"}`
@@ -143,7 +144,7 @@ func TestMutations(t *testing.T) {
 		return err
 	}
 	inTask := func(ctx context.Context, c *Client) error {
-		return c.Heavy(ctx, Site{Node: "pve1"}, func(ctx context.Context) error { return cloning(ctx, c) })
+		return c.Heavy(ctx, limiter.Site{Node: "pve1"}, func(ctx context.Context) error { return cloning(ctx, c) })
 	}
 	updating := func(ctx context.Context, c *Client) error {
 		return c.VMs.Update(ctx, owned(110), ConfigUpdate{Set: map[string]string{"memory": "128"}})

@@ -11,6 +11,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
@@ -130,7 +131,7 @@ func (v *View) SeesPool(ctx context.Context, id string) bool {
 
 // LiveGuests is the live state of the guests of one kind on a node, by vmid.
 // The map is shared: it is not to be changed.
-func (v *View) LiveGuests(ctx context.Context, node string, kind Kind) (map[int]GuestStatus, error) {
+func (v *View) LiveGuests(ctx context.Context, node string, kind guestconfig.Kind) (map[int]GuestStatus, error) {
 	key := viewKey[map[int]GuestStatus]{viewPlace{what: "live", node: node, id: string(kind)}}
 	return shared(ctx, v, key, func(ctx context.Context) (map[int]GuestStatus, error) {
 		guests, err := v.c.Guests(kind).List(ctx, node)
@@ -150,7 +151,7 @@ func (v *View) LiveGuests(ctx context.Context, node string, kind Kind) (map[int]
 // longer on a busy node, a new guest has none, or those of the guest that had its id before.
 // A guest that its node does not list has no name. One whose node does not answer stays as it is.
 func (v *View) Current(ctx context.Context, guest Resource) (Resource, error) {
-	live, err := v.LiveGuests(ctx, guest.Node, Kind(guest.Type))
+	live, err := v.LiveGuests(ctx, guest.Node, guestconfig.Kind(guest.Type))
 	if apierrors.IsUnavailable(err) && ctx.Err() == nil {
 		return guest, nil
 	}
@@ -216,25 +217,25 @@ func (v *View) Permissions(ctx context.Context) (Permissions, error) {
 }
 
 // VMConfig is [View.GuestConfig] of a VM, for templates.
-func (v *View) VMConfig(ctx context.Context, node string, vmid int) (*GuestConfig, error) {
-	return v.GuestConfig(ctx, KindVM, node, vmid)
+func (v *View) VMConfig(ctx context.Context, node string, vmid int) (*guestconfig.Config, error) {
+	return v.GuestConfig(ctx, guestconfig.KindVM, node, vmid)
 }
 
 // GuestConfig is a guest's configuration, which may be 30 seconds old. It is
 // shared: not to be changed.
-func (v *View) GuestConfig(ctx context.Context, kind Kind, node string, vmid int) (*GuestConfig, error) {
-	return shared(ctx, v, configKey(kind, node, vmid), func(ctx context.Context) (*GuestConfig, error) {
+func (v *View) GuestConfig(ctx context.Context, kind guestconfig.Kind, node string, vmid int) (*guestconfig.Config, error) {
+	return shared(ctx, v, configKey(kind, node, vmid), func(ctx context.Context) (*guestconfig.Config, error) {
 		return v.c.Guests(kind).Config(ctx, node, vmid)
 	})
 }
 
-func configKey(kind Kind, node string, vmid int) viewKey[*GuestConfig] {
-	return viewKey[*GuestConfig]{viewPlace{what: "config", node: node, id: string(kind) + "/" + strconv.Itoa(vmid)}}
+func configKey(kind guestconfig.Kind, node string, vmid int) viewKey[*guestconfig.Config] {
+	return viewKey[*guestconfig.Config]{viewPlace{what: "config", node: node, id: string(kind) + "/" + strconv.Itoa(vmid)}}
 }
 
 // Seen is [View.GuestConfig] where it was read a moment ago, as every refresh does. It
 // makes no call.
-func (v *View) Seen(kind Kind, node string, vmid int) (config *GuestConfig, seen bool) {
+func (v *View) Seen(kind guestconfig.Kind, node string, vmid int) (config *guestconfig.Config, seen bool) {
 	v.mu.Lock()
 	key := configKey(kind, node, vmid)
 	entry, ok := v.entries[key]
@@ -242,7 +243,7 @@ func (v *View) Seen(kind Kind, node string, vmid int) (config *GuestConfig, seen
 	if !ok || !entry.fresh(key, v.c.Clock.Now()) || !entry.ended() {
 		return nil, false
 	}
-	config, seen = entry.value.(*GuestConfig)
+	config, seen = entry.value.(*guestconfig.Config)
 	return config, seen && entry.err == nil
 }
 
@@ -285,7 +286,7 @@ func (v *View) dropGuest(node string, vmid int) {
 func (v *View) dropTask(upid codec.UPID) {
 	vmid, _ := strconv.Atoi(upid.ID)
 	v.dropGuest(upid.Node, vmid)
-	if slices.Contains(slices.Concat(makers[KindVM], makers[KindContainer]), upid.Type) {
+	if slices.Contains(slices.Concat(makers[guestconfig.KindVM], makers[guestconfig.KindContainer]), upid.Type) {
 		v.dropPermissions()
 	}
 }
@@ -395,5 +396,64 @@ func (r *sharedRead) ended() bool {
 		return true
 	default:
 		return false
+	}
+}
+
+// PlannedFile is a file that this run will download or upload. Guests that are planned
+// after it may refer to it before it exists.
+type PlannedFile struct {
+	// Node is the node that gets the file; "" for all nodes, as on a shared storage.
+	Node  string
+	VolID string
+	// DiskSize is the virtual size of a disk image in bytes; 0 where it is not known.
+	DiskSize int64
+	// Replaces is set where the file takes the place of one with the same volume id.
+	Replaces bool
+}
+
+// Aliases shares planned files among the provider configurations of one run, each of which is a
+// process of its own.
+type Aliases interface {
+	Plan(node, volid string)
+	Unplan(node, volid string)
+	IsPlanned(node, volid string) bool
+}
+
+func plannedPlace(node, volid string) viewPlace { return viewPlace{node: node, id: volid} }
+
+// PlanFile records that this run will create a file.
+func (v *View) PlanFile(file PlannedFile) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.planned[plannedPlace(file.Node, file.VolID)] = file
+	if aliases := v.c.options.Aliases; aliases != nil {
+		aliases.Plan(file.Node, file.VolID)
+	}
+}
+
+// PlannedFile finds the file that this run will create for a node.
+func (v *View) PlannedFile(node, volid string) (PlannedFile, bool) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	file, planned := v.planned[plannedPlace(node, volid)]
+	if !planned {
+		file, planned = v.planned[plannedPlace("", volid)]
+	}
+	if aliases := v.c.options.Aliases; !planned && aliases != nil && (aliases.IsPlanned(node, volid) || aliases.IsPlanned("", volid)) {
+		return PlannedFile{VolID: volid}, true
+	}
+	return file, planned
+}
+
+// UnplanFile ends [View.PlanFile] once the file was created, or could not be: from then on
+// the storage is asked.
+func (v *View) UnplanFile(node, volid string) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	delete(v.planned, plannedPlace(node, volid))
+	delete(v.planned, plannedPlace("", volid))
+	if aliases := v.c.options.Aliases; aliases != nil {
+		aliases.Unplan(node, volid)
+		aliases.Unplan("", volid)
 	}
 }

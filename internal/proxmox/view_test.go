@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 const (
@@ -29,14 +30,14 @@ func TestViewIsShared(t *testing.T) {
 			if err != nil || !found || guest.Node != "pve1" {
 				t.Errorf("guest %+v, %v (%v)", guest, found, err)
 			}
-			live, err := c.View.LiveGuests(t.Context(), "pve1", KindVM)
+			live, err := c.View.LiveGuests(t.Context(), "pve1", guestconfig.KindVM)
 			if err != nil || !live[110].Running() {
 				t.Errorf("live %+v (%v)", live, err)
 			}
 		})
 	}
 	wg.Wait()
-	if live, err := c.View.LiveGuests(t.Context(), "pve2", KindContainer); err != nil || len(live) != 1 {
+	if live, err := c.View.LiveGuests(t.Context(), "pve2", guestconfig.KindContainer); err != nil || len(live) != 1 {
 		t.Errorf("containers %+v (%v)", live, err)
 	}
 	if _, found, err := c.View.Guest(t.Context(), 999); found || err != nil {
@@ -118,8 +119,8 @@ func TestViewExpiresAndIsDropped(t *testing.T) {
 	look := func() {
 		t.Helper()
 		for _, err := range []error{
-			second(c.View.Guests(t.Context())), second(c.View.LiveGuests(t.Context(), "pve1", KindVM)),
-			second(c.View.LiveGuests(t.Context(), "pve2", KindVM)), second(c.View.Storages(t.Context(), "pve1")),
+			second(c.View.Guests(t.Context())), second(c.View.LiveGuests(t.Context(), "pve1", guestconfig.KindVM)),
+			second(c.View.LiveGuests(t.Context(), "pve2", guestconfig.KindVM)), second(c.View.Storages(t.Context(), "pve1")),
 		} {
 			if err != nil {
 				t.Fatal(err)
@@ -170,7 +171,7 @@ func TestViewIsSwept(t *testing.T) {
 		read(second(c.View.drives(t.Context(), "pve1", vmid)))
 	}
 	clock.advance(drivesLife)
-	read(second(c.View.LiveGuests(t.Context(), "pve1", KindVM)))
+	read(second(c.View.LiveGuests(t.Context(), "pve1", guestconfig.KindVM)))
 	clock.advance(viewLife - drivesLife)
 	read(second(c.View.Guests(t.Context())))
 	c.View.mu.Lock()
@@ -189,10 +190,10 @@ func TestViewForgetsErrors(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t).on(listCall, failure(500, "something"), data(listData))
 	c := pve.client(t)
-	if _, err := c.View.LiveGuests(t.Context(), "pve1", KindVM); err == nil {
+	if _, err := c.View.LiveGuests(t.Context(), "pve1", guestconfig.KindVM); err == nil {
 		t.Error("an error is hidden")
 	}
-	if live, err := c.View.LiveGuests(t.Context(), "pve1", KindVM); err != nil || len(live) != 1 {
+	if live, err := c.View.LiveGuests(t.Context(), "pve1", guestconfig.KindVM); err != nil || len(live) != 1 {
 		t.Errorf("then %v (%v)", live, err)
 	}
 }
@@ -239,19 +240,19 @@ func TestDropDuringARead(t *testing.T) {
 	c := pve.client(t)
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		if live, err := c.View.LiveGuests(t.Context(), "pve1", KindVM); err != nil || len(live) != 0 {
+		if live, err := c.View.LiveGuests(t.Context(), "pve1", guestconfig.KindVM); err != nil || len(live) != 0 {
 			t.Errorf("the earlier caller got %v (%v)", live, err)
 		}
 	})
 	<-asked
 	c.View.Drop("pve1")
-	live, err := c.View.LiveGuests(t.Context(), "pve1", KindVM)
+	live, err := c.View.LiveGuests(t.Context(), "pve1", guestconfig.KindVM)
 	if err != nil || len(live) != 1 {
 		t.Errorf("the later caller got %v (%v)", live, err)
 	}
 	close(release)
 	wg.Wait()
-	if live, _ := c.View.LiveGuests(t.Context(), "pve1", KindVM); len(live) != 1 || pve.count(listCall) != 2 {
+	if live, _ := c.View.LiveGuests(t.Context(), "pve1", guestconfig.KindVM); len(live) != 1 || pve.count(listCall) != 2 {
 		t.Errorf("then %v after %d calls", live, pve.count(listCall))
 	}
 }

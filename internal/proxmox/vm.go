@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // VMService reads and changes VMs.
@@ -45,7 +46,7 @@ func (s *VMService) Create(ctx context.Context, r CreateVMRequest) (codec.UPID, 
 	}
 	setGiven(params, "pool", r.Pool)
 	defer s.c.View.Drop(r.Node)
-	return s.c.startTask(ctx, http.MethodPost, at("nodes", r.Node, string(KindVM)), params)
+	return s.c.startTask(ctx, http.MethodPost, at("nodes", r.Node, string(guestconfig.KindVM)), params)
 }
 
 // UpdateAsync changes the configuration in a task, which may create and remove

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 func TestPending(t *testing.T) {
@@ -83,7 +84,7 @@ func TestBootDisk(t *testing.T) {
 		"cloud-init is not": {map[string]string{"ide2": "l:vm-1-cloudinit,media=cdrom", "boot": "order=ide2"}, ""},
 	}
 	for name, test := range tests {
-		config := &GuestConfig{Current: test.current}
+		config := &guestconfig.Config{Current: test.current}
 		if got, ok := config.BootDisk(); got != test.want || ok != (test.want != "") {
 			t.Errorf("%s: boots from %q", name, got)
 		}

@@ -16,7 +16,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/seed"
 	"terraform-provider-proxmox/internal/tfbase/computed"
 	"terraform-provider-proxmox/internal/tfbase/validators"
@@ -155,7 +155,7 @@ func (f Form) interfaces() schema.Attribute {
 		"ipv4": address("IPv4", validators.IPv4CIDR(), validators.IPv4(), "10.0.0.11/24", methodStatic, methodDHCP),
 		"ipv6": address("IPv6", validators.IPv6CIDR(), validators.IPv6(), "2001:db8::11/64", methodStatic, methodDHCP, methodAuto),
 	}
-	keys := validators.Slot(proxmox.NetworkSlots)
+	keys := validators.Slot(guestconfig.NetworkSlots)
 	doc := "The addresses, by network device: `net0` is the guest's `eth0`, found by its MAC address."
 	if !f.OfGuest {
 		keys = stringvalidator.RegexMatches(regexp.MustCompile(`^[a-z][a-z0-9_.-]{0,14}$`), "is an interface's name in the guest, such as eth0")

@@ -11,6 +11,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -32,7 +33,7 @@ func InSnapshots(ctx context.Context, client *proxmox.Client, node, volid string
 // OnlyInSnapshot lists the seeds of a VM's own that this snapshot refers to, and no other.
 // Call it before the snapshot is deleted, and [DeleteUnused] afterwards.
 func OnlyInSnapshot(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, snapshot string, diags *diag.Diagnostics) []string {
-	if guest.GuestKind() != proxmox.KindVM {
+	if guest.GuestKind() != guestconfig.KindVM {
 		return nil
 	}
 	snapshots, err := client.VMs.SnapshotsByVolume(ctx, guest.Node, guest.VMID)

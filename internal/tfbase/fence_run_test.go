@@ -5,14 +5,14 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/fencing"
-	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // Two fences may have one target, and the later one finds stopped what the earlier
 // one has taken.
 func TestFenceRunForgetsNothing(t *testing.T) {
 	t.Parallel()
-	took := fencing.Before{Guests: []fencing.Guest{{Kind: proxmox.KindVM, VMID: 101}}, LinksUp: []string{}}
+	took := fencing.Before{Guests: []fencing.Guest{{Kind: guestconfig.KindVM, VMID: 101}}, LinksUp: []string{}}
 	for name, order := range map[string][]fencing.Before{"first": {took, {}}, "last": {{}, took}} {
 		var run FenceRun
 		for _, each := range order {

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 
-	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/computed"
 )
 
@@ -73,7 +73,7 @@ func (b *ResourceBase) AddDeferredWarnings(diags *diag.Diagnostics) {
 
 // ManagedGuest is a guest in the state of this run.
 type ManagedGuest struct {
-	Kind       proxmox.Kind
+	Kind       guestconfig.Kind
 	VMID       int
 	Node, Name string
 	// Purge is on_destroy.purge.

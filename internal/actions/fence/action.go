@@ -14,7 +14,7 @@ import (
 
 	"terraform-provider-proxmox/internal/fenceconfig"
 	"terraform-provider-proxmox/internal/fencing"
-	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/validators"
@@ -55,7 +55,7 @@ func (a *fenceAction) Schema(_ context.Context, _ action.SchemaRequest, resp *ac
 			"uid":    text("uid"),
 			"nics": schema.SetAttribute{
 				Optional: true, ElementType: types.StringType, MarkdownDescription: fenceconfig.Docs["nics"],
-				Validators: []validator.Set{setvalidator.SizeAtLeast(1), setvalidator.ValueStringsAre(validators.Slot(proxmox.NetworkSlots))},
+				Validators: []validator.Set{setvalidator.SizeAtLeast(1), setvalidator.ValueStringsAre(validators.Slot(guestconfig.NetworkSlots))},
 			},
 			"foreign":         flag("foreign"),
 			"timeout":         text("timeout", validators.Duration()),

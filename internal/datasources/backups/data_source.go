@@ -19,6 +19,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/computed"
 	"terraform-provider-proxmox/internal/tfbase/validators"
@@ -180,7 +181,7 @@ func (m *model) reportInactive(found *storages, diags *diag.Diagnostics) {
 }
 
 func newBackup(node string, v proxmox.Volume) backup {
-	kind := map[proxmox.Kind]string{proxmox.KindVM: "vm", proxmox.KindContainer: "container"}[proxmox.KindOf(v.VolID)]
+	kind := map[guestconfig.Kind]string{guestconfig.KindVM: "vm", guestconfig.KindContainer: "container"}[proxmox.KindOf(v.VolID)]
 	return backup{
 		VolumeID: v.VolID, VMID: int64(v.VMID), Kind: kind, Node: node, Created: time.Unix(int64(v.CTime), 0).UTC().Format(time.RFC3339),
 		SizeBytes: int64(v.Size), Notes: v.Notes, Protected: bool(v.Protected),

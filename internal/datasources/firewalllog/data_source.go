@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -84,7 +85,7 @@ func (m *model) scope(ctx context.Context, client *proxmox.Client) (proxmox.Fire
 	}
 	m.Node = &guest.Node
 	kind := proxmox.FirewallVM
-	if guest.Type == string(proxmox.KindContainer) {
+	if guest.Type == string(guestconfig.KindContainer) {
 		kind = proxmox.FirewallContainer
 	}
 	return proxmox.FirewallScope{Kind: kind, VMID: vmid, Node: guest.Node}, nil

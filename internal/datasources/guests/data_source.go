@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -62,7 +63,7 @@ func ownStatus(ctx context.Context, client *proxmox.Client, r proxmox.Resource) 
 	if r.Status == statusUnknown || !proxmox.IsOperationLock(r.Lock) && r.Status != "prelaunch" {
 		return r.Status
 	}
-	a, err := client.Activity(ctx, proxmox.Guest{Kind: proxmox.Kind(r.Type), VMID: r.VMID, Node: r.Node})
+	a, err := client.Activity(ctx, proxmox.Guest{Kind: guestconfig.Kind(r.Type), VMID: r.VMID, Node: r.Node})
 	if err != nil || a.Power == "" {
 		return statusUnknown
 	}
@@ -119,7 +120,7 @@ func readAll(ctx context.Context, client *proxmox.Client, listed []proxmox.Resou
 // listed without.
 func readGuest(ctx context.Context, client *proxmox.Client, r proxmox.Resource) (*guest, error) {
 	g := newGuest(r)
-	config, err := client.Pending(ctx, proxmox.Kind(r.Type), r.Node, r.VMID)
+	config, err := client.Pending(ctx, guestconfig.Kind(r.Type), r.Node, r.VMID)
 	switch {
 	case apierrors.IsUnavailable(err):
 		return g, nil

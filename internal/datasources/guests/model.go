@@ -10,6 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // model is what is asked for and what was found.
@@ -52,7 +53,7 @@ type nic struct {
 // kindContainer is the word for a container.
 const kindContainer = "container"
 
-func kindWord(r proxmox.Resource) string { return strings.ToLower(proxmox.Kind(r.Type).String()) }
+func kindWord(r proxmox.Resource) string { return strings.ToLower(guestconfig.Kind(r.Type).String()) }
 
 func newGuest(r proxmox.Resource) *guest {
 	return &guest{
@@ -63,16 +64,16 @@ func newGuest(r proxmox.Resource) *guest {
 
 // wanted takes in what HA is asked for, "" for a guest that it does not know.
 func (g *guest) wanted(ha map[string]proxmox.HAResource) {
-	kind := proxmox.KindVM
+	kind := guestconfig.KindVM
 	if g.Kind == kindContainer {
-		kind = proxmox.KindContainer
+		kind = guestconfig.KindContainer
 	}
 	g.HAWants = new(ha[proxmox.HASID(kind, int(g.VMID))].Requested)
 }
 
 // details takes in a guest's configuration. A container that holds the volumes of
 // another, and the holder of a proxmox_volume, carry a marker and are no managed guests.
-func (g *guest) details(config *proxmox.GuestConfig) {
+func (g *guest) details(config *guestconfig.Config) {
 	marker, marked := config.Marker()
 	onBoot := config.Wanted("onboot") == "1"
 	g.Marked, g.OnBoot, g.NICs = &marked, &onBoot, map[string]nic{}
@@ -83,7 +84,7 @@ func (g *guest) details(config *proxmox.GuestConfig) {
 		g.UID = &marker.UID
 	}
 	for _, slot := range slices.Sorted(maps.Keys(config.Current)) {
-		if device, ok := proxmox.ParseDevice(config.Kind, slot, config.Current[slot]); ok {
+		if device, ok := guestconfig.ParseDevice(config.Kind, slot, config.Current[slot]); ok {
 			g.NICs[slot] = nic{MAC: device.MAC, Bridge: device.Bridge, LinkUp: !device.LinkDown}
 		}
 	}

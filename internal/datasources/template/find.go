@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // wanted is what a configuration asks for. Zero values ask for nothing.
@@ -48,7 +49,7 @@ func (w wanted) matches(guest proxmox.Resource) bool {
 
 // mayMatch judges by what is never out of date in the cluster's list.
 func (w wanted) mayMatch(guest proxmox.Resource) bool {
-	return guest.Type == string(proxmox.KindVM) && (w.node == "" || guest.Node == w.node) && w.tagged(guest.Tags)
+	return guest.Type == string(guestconfig.KindVM) && (w.node == "" || guest.Node == w.node) && w.tagged(guest.Tags)
 }
 
 // tagged reports whether a guest's tags have all that are wanted, in whatever case.
@@ -64,12 +65,12 @@ func (e *notFoundError) Error() string { return e.why }
 
 // find finds the one template that is wanted. The cluster's list only tells
 // where to look: it is up to ten seconds old, the configuration is not.
-func find(ctx context.Context, client *proxmox.Client, w wanted) (*proxmox.GuestConfig, error) {
+func find(ctx context.Context, client *proxmox.Client, w wanted) (*guestconfig.Config, error) {
 	guests, err := client.View.Guests(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list the guests: %w", err)
 	}
-	var candidates, templates []*proxmox.GuestConfig
+	var candidates, templates []*guestconfig.Config
 	for _, guest := range guests {
 		if w.vmid == 0 && w.mayMatch(guest) {
 			if guest, err = client.View.Current(ctx, guest); err != nil {
@@ -106,13 +107,13 @@ func find(ctx context.Context, client *proxmox.Client, w wanted) (*proxmox.Guest
 
 // byAge compares when templates were made. One that was made of a clone has the time of
 // what that was cloned from, and then the higher id tells.
-func byAge(a, b *proxmox.GuestConfig) int {
+func byAge(a, b *guestconfig.Config) int {
 	return cmp.Or(cmp.Compare(a.CTime(), b.CTime()), cmp.Compare(a.VMID, b.VMID))
 }
 
 // check refuses what has the wanted vmid and still is something else.
 func (w wanted) check(guest proxmox.Resource) error {
-	if guest.Type != string(proxmox.KindVM) {
+	if guest.Type != string(guestconfig.KindVM) {
 		return &notFoundError{fmt.Sprintf("%d is a container, not a VM.", guest.VMID)}
 	}
 	if w.node != "" && guest.Node != w.node {
@@ -138,7 +139,7 @@ func (w wanted) absent(ctx context.Context, client *proxmox.Client) error {
 		"It needs VM.Audit (and for clones VM.Clone) on /vms/%d or on the guest's pool.", w.vmid, w.vmid)}
 }
 
-func listed(configs []*proxmox.GuestConfig) string {
+func listed(configs []*guestconfig.Config) string {
 	var all []string
 	for _, config := range configs {
 		all = append(all, fmt.Sprintf("VM %d on node %q", config.VMID, config.Node))

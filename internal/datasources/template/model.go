@@ -6,6 +6,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // model is a template. A nil is what is not known.
@@ -35,7 +36,7 @@ type networkModel struct {
 }
 
 // fromConfig takes a template's configuration and the storages of its node.
-func fromConfig(config *proxmox.GuestConfig, storages []proxmox.NodeStorage) model {
+func fromConfig(config *guestconfig.Config, storages []proxmox.NodeStorage) model {
 	m := model{
 		VMID:    int64(config.VMID),
 		Name:    config.Get("name"),

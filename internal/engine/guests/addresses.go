@@ -12,6 +12,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // Found are the addresses of a guest's network devices, by slot.
@@ -158,7 +159,7 @@ func (f Found) device(slot, mac string, last attr.Value) attr.Value {
 
 // reportAddresses writes the addresses into a state, where last is what was known of
 // them. With settle only what was to be known after apply.
-func (k *Kind) reportAddresses(state settings.Document, config *proxmox.GuestConfig, found Found, last attr.Value, settle bool) {
+func (k *Kind) reportAddresses(state settings.Document, config *guestconfig.Config, found Found, last attr.Value, settle bool) {
 	devices := map[string]attr.Value{}
 	for key, value := range Wanted(config) {
 		if slot, isNIC := k.Network.Slots.SlotOf(key, value); isNIC {

@@ -17,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -42,7 +43,7 @@ type Apply struct {
 	// Grown are the sizes that volumes were grown to, by slot.
 	Grown map[string]codec.Size
 	// Latest is the guest's configuration as it was read last.
-	Latest *proxmox.GuestConfig
+	Latest *guestconfig.Config
 	// Started is set once the apply has started the guest, or restarted it.
 	Started bool
 	// Configured is set once the configuration was written.
@@ -153,7 +154,7 @@ func (e *WaitError) outcome() string {
 // lastWriteError is the last write of a creation that was not made: the guest
 // is finished, and still says that it is not.
 type lastWriteError struct {
-	kind proxmox.Kind
+	kind guestconfig.Kind
 	err  error
 }
 
@@ -285,7 +286,7 @@ func (a *Apply) Moves() bool {
 // Reach brings the guest into the pool and to the node that are planned, has the ownership
 // gate permit the next change there, and returns the configuration that the gate has read.
 // storage is for the volumes that have to be copied, "" for the one of the same name there.
-func (a *Apply) Reach(ctx context.Context, storage string) (*proxmox.GuestConfig, error) {
+func (a *Apply) Reach(ctx context.Context, storage string) (*guestconfig.Config, error) {
 	if pool := a.Plan.Text("pool"); a.State.Exists() && pool != "" && pool != a.State.Text("pool") {
 		if err := lifecycle.JoinPool(ctx, a.Client, a.Guest, pool); err != nil {
 			return nil, fmt.Errorf("move it to the pool %s: %w", pool, err)
@@ -309,7 +310,7 @@ func (a *Apply) Reach(ctx context.Context, storage string) (*proxmox.GuestConfig
 
 // Permit has the gate permit the next change, unless a permission is left, and returns the
 // configuration that the gate read.
-func (a *Apply) Permit(ctx context.Context) (*proxmox.GuestConfig, error) {
+func (a *Apply) Permit(ctx context.Context) (*guestconfig.Config, error) {
 	if a.permission == nil {
 		granted, err := a.Client.Gate.Own(ctx, a.Guest)
 		if err != nil {
@@ -329,7 +330,7 @@ func (a *Apply) Spend() *proxmox.Owned {
 }
 
 // note remembers where the guest is and what tells it apart.
-func (a *Apply) note(config *proxmox.GuestConfig) {
+func (a *Apply) note(config *guestconfig.Config) {
 	a.Guest.Node = config.Node
 	a.Guest.SMBIOSUUID, a.Guest.CTime, a.Guest.MACs = config.SMBIOSUUID(), config.CTime(), config.MACs()
 }

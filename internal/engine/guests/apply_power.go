@@ -9,6 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // Start brings a new guest to its first power, and then under HA and replication.
@@ -46,7 +47,7 @@ func (a *Apply) start(ctx context.Context) error {
 // change fails. It says of itself meanwhile that it is unfinished: a run that is killed
 // leaves a guest that the next one starts.
 func (a *Apply) ChangeStopped(ctx context.Context, change func(context.Context) error) error {
-	err := a.Configure(ctx, func(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
+	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		marker := codec.Marker{UID: a.Guest.UID, VMID: a.Guest.VMID, Creating: true, Source: lifecycle.Reopened}
 		description, err := codec.JoinDescription(codec.SplitDescription(config.Description()), marker)
 		return proxmox.ConfigUpdate{Set: map[string]string{"description": description}}, err

@@ -12,6 +12,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -176,7 +177,7 @@ func settleDevices(planned, real map[string]attr.Value) map[string]attr.Value {
 
 // report fills the attributes that show the guest's configuration. With settle
 // only those that were to be known after apply.
-func (k *Kind) report(state settings.Document, config *proxmox.GuestConfig, settle bool) {
+func (k *Kind) report(state settings.Document, config *guestconfig.Config, settle bool) {
 	set := func(name string, value attr.Value) {
 		if !settle || state.Values[name].IsUnknown() {
 			state.Values[name] = value

@@ -16,6 +16,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // What Terraform can save depends on whether an apply ends with an error: that
@@ -44,7 +45,7 @@ func TestApplyOutcomes(t *testing.T) {
 		"too late for an id":                 {first: true, err: context.DeadlineExceeded, fails: true},
 		"too late in an update":              {guest: known, err: context.DeadlineExceeded, fails: true},
 		"a wait that times out":              {guest: known, first: true, onTimeout: "warn", err: waited, warns: "timed out waiting for the guest agent"},
-		"the last write fails":               {guest: known, first: true, onTimeout: OnTimeoutFail, err: &lastWriteError{proxmox.KindVM, failed}, warns: "marker"},
+		"the last write fails":               {guest: known, first: true, onTimeout: OnTimeoutFail, err: &lastWriteError{guestconfig.KindVM, failed}, warns: "marker"},
 		"a wait that times out, not allowed": {guest: known, first: true, onTimeout: OnTimeoutFail, err: waited, fails: true},
 	}
 	for name, test := range tests {
@@ -54,7 +55,7 @@ func TestApplyOutcomes(t *testing.T) {
 			defer cancel()
 			var diags diag.Diagnostics
 			plan := settings.Document{Values: map[string]attr.Value{"on_wait_timeout": types.StringValue(test.onTimeout)}}
-			a := &Apply{Kind: &Kind{Kind: proxmox.KindVM}, Plan: plan, Diags: &diags, Guest: test.guest, First: test.first, action: "create it", timeout: time.Minute}
+			a := &Apply{Kind: &Kind{Kind: guestconfig.KindVM}, Plan: plan, Diags: &diags, Guest: test.guest, First: test.first, action: "create it", timeout: time.Minute}
 			finished := a.Run(ctx, func(context.Context) error {
 				if test.cancelled {
 					cancel()
@@ -73,7 +74,7 @@ func TestApplyOutcomes(t *testing.T) {
 
 func TestVolumesToGrow(t *testing.T) {
 	t.Parallel()
-	config := &proxmox.GuestConfig{Kind: proxmox.KindVM, Current: map[string]string{
+	config := &guestconfig.Config{Kind: guestconfig.KindVM, Current: map[string]string{
 		"scsi0": "local-lvm:vm-110-disk-0,size=3584M", "scsi1": "local-lvm:vm-110-disk-1,size=1G", "mp0": "local-lvm:vm-110-disk-2,mp=/a,size=1G",
 	}}
 	sizes := map[string]attr.Value{"scsi0": gib(20), "scsi1": gib(1), "scsi2": gib(9), "mp0": gib(2)}

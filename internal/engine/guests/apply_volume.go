@@ -10,13 +10,13 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // Grow grows volumes to their configured sizes, in order of their slots, and checks the result.
 // A size that is null and a volume that does not exist yet are skipped.
-func (a *Apply) Grow(ctx context.Context, config *proxmox.GuestConfig, sizes map[string]attr.Value) error {
+func (a *Apply) Grow(ctx context.Context, config *guestconfig.Config, sizes map[string]attr.Value) error {
 	a.Grown = map[string]codec.Size{}
 	slots, err := tooSmall(config, sizes)
 	if err != nil {
@@ -37,7 +37,7 @@ func (a *Apply) Grow(ctx context.Context, config *proxmox.GuestConfig, sizes map
 }
 
 // tooSmall are the slots whose volumes are smaller than configured, sorted.
-func tooSmall(config *proxmox.GuestConfig, sizes map[string]attr.Value) ([]string, error) {
+func tooSmall(config *guestconfig.Config, sizes map[string]attr.Value) ([]string, error) {
 	var slots []string
 	for _, slot := range slices.Sorted(maps.Keys(sizes)) {
 		real, exists := config.SizeOf(slot)
@@ -54,7 +54,7 @@ func tooSmall(config *proxmox.GuestConfig, sizes map[string]attr.Value) ([]strin
 }
 
 // checkSize compares the size after a resize with the one requested.
-func (a *Apply) checkSize(ctx context.Context, before *proxmox.GuestConfig, slot string, size codec.Size) error {
+func (a *Apply) checkSize(ctx context.Context, before *guestconfig.Config, slot string, size codec.Size) error {
 	config, err := a.Permit(ctx)
 	if err != nil {
 		return err

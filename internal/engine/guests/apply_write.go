@@ -14,11 +14,12 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // Wanted are a configuration's values with pending changes merged in, and the
 // description without its marker.
-func Wanted(config *proxmox.GuestConfig) map[string]string {
+func Wanted(config *guestconfig.Config) map[string]string {
 	values := maps.Clone(config.Current)
 	if values == nil {
 		values = map[string]string{}
@@ -33,7 +34,7 @@ func Wanted(config *proxmox.GuestConfig) map[string]string {
 
 // Configure writes the configuration. What PVE refuses, or a node does not know,
 // is the caller's to judge by the error.
-func (a *Apply) Configure(ctx context.Context, build func(*proxmox.GuestConfig) (proxmox.ConfigUpdate, error)) error {
+func (a *Apply) Configure(ctx context.Context, build func(*guestconfig.Config) (proxmox.ConfigUpdate, error)) error {
 	own := a.Spend()
 	before, err := lifecycle.Configure(ctx, a.Client, a.Guest, own, build)
 	if a.unspent = nil; own != nil && !own.Spent() {
@@ -47,7 +48,7 @@ func (a *Apply) Configure(ctx context.Context, build func(*proxmox.GuestConfig) 
 
 // Writer compares what is configured with what was read, and asks create for the
 // first value of a slot that the guest lacks.
-func (a *Apply) Writer(config *proxmox.GuestConfig, create func(g *settings.Group, slot string, planned map[string]attr.Value) (string, error)) (*settings.Writer, error) {
+func (a *Apply) Writer(config *guestconfig.Config, create func(g *settings.Group, slot string, planned map[string]attr.Value) (string, error)) (*settings.Writer, error) {
 	real := Wanted(config)
 	w := &settings.Writer{Applied: a.applied(), Real: real, Now: maps.Clone(real), Create: func(g *settings.Group, slot string, planned attr.Value) (string, error) {
 		return create(g, slot, settings.Fields(planned))
@@ -72,7 +73,7 @@ func (a *Apply) applied() settings.Applied {
 
 // ConfigUpdate turns what was compared into one change, the marker kept in the
 // description, and notes the volumes that it makes.
-func (a *Apply) ConfigUpdate(w *settings.Writer, config *proxmox.GuestConfig, marker codec.Marker) (proxmox.ConfigUpdate, error) {
+func (a *Apply) ConfigUpdate(w *settings.Writer, config *guestconfig.Config, marker codec.Marker) (proxmox.ConfigUpdate, error) {
 	description, err := codec.JoinDescription(w.Now["description"], marker)
 	if err != nil {
 		return proxmox.ConfigUpdate{}, err

@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -110,7 +111,7 @@ func (c *Checker) checkReplicable(ctx context.Context) {
 
 // checkRestored stops a restored guest before its first start if it refers to a volume of another
 // guest. Proxmox VE leaves the original's volume in a drive whose options contain a space.
-func (a *Apply) checkRestored(config *proxmox.GuestConfig) error {
+func (a *Apply) checkRestored(config *guestconfig.Config) error {
 	if !a.First || !IsRestored(a.Plan) || a.State.Text("status") == PowerRunning {
 		return nil
 	}

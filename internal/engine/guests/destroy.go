@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -54,7 +55,7 @@ func (d *Deletion) Destroy(ctx context.Context) bool {
 	options := lifecycle.DestroyOptions{
 		Progress: progress(ctx), Task: loadTask(ctx, private, diags), Purge: onDestroy(state, "purge"), DestroyUnreferencedDisks: onDestroy(state, "unreferenced_disks"),
 		// The disks are looked at once more, right before it.
-		Check: func(config *proxmox.GuestConfig) error {
+		Check: func(config *guestconfig.Config) error {
 			if marker, _ := config.Marker(); marker.Source == lifecycle.Reopened {
 				return k.CheckUnknown(state, Everything(config), known)
 			}
@@ -167,7 +168,7 @@ func (k *Kind) unknownDisks(vmid int, values map[string]string, known []string) 
 	return unknown
 }
 
-func isDetached(slot string) bool { return proxmox.UnusedSlots.Has(slot) }
+func isDetached(slot string) bool { return guestconfig.UnusedSlots.Has(slot) }
 
 // volumeSlots are the slots that hold a volume which goes with the guest, sorted.
 func (k *Kind) volumeSlots(values map[string]string) []string {
@@ -188,7 +189,7 @@ func (k *Kind) Attached(values map[string]string) []string {
 
 // UnknownDisksError is a guest that is not destroyed for its volumes.
 type UnknownDisksError struct {
-	Kind proxmox.Kind
+	Kind guestconfig.Kind
 	// Disks are as PVE writes them, with their slots.
 	Disks []string
 }
@@ -216,7 +217,7 @@ func (e *UnknownDisksError) Error() string {
 }
 
 // Everything is what a configuration names, in force or waiting for that.
-func Everything(config *proxmox.GuestConfig) map[string]string {
+func Everything(config *guestconfig.Config) map[string]string {
 	values := maps.Clone(config.Pending)
 	if values == nil {
 		values = map[string]string{}

@@ -16,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/listing"
@@ -77,7 +78,7 @@ func (r *Resource) Import(ctx context.Context, req resource.ImportStateRequest, 
 // as VM104, for as long as the state has that: the attribute is required.
 func (f *Refresh) nameUnnamed(state settings.Document) {
 	name := "VM" + strconv.Itoa(f.Guest.VMID)
-	if f.kind.Kind == proxmox.KindContainer {
+	if f.kind.Kind == guestconfig.KindContainer {
 		name = "CT" + strconv.Itoa(f.Guest.VMID)
 	}
 	if attribute := f.kind.NameAttribute; state.Text(attribute) == "" && (f.Importing || f.State.Text(attribute) == name) {
@@ -170,7 +171,7 @@ func (s *search) byVMID(ctx context.Context, node string, vmid int) (proxmox.Gue
 	case !ok:
 		return proxmox.Guest{}, s.absent(ctx, vmid)
 	case listed.Type != string(s.kind.Kind):
-		return proxmox.Guest{}, fmt.Errorf("guest %d is a %s, not a %s", vmid, proxmox.Kind(listed.Type), s.kind)
+		return proxmox.Guest{}, fmt.Errorf("guest %d is a %s, not a %s", vmid, guestconfig.Kind(listed.Type), s.kind)
 	case node != "" && node != listed.Node:
 		return proxmox.Guest{}, fmt.Errorf("%s %d is on node %s, not on %s", s.kind, vmid, listed.Node, node)
 	}
@@ -190,13 +191,13 @@ func (s *search) byVMID(ctx context.Context, node string, vmid int) (proxmox.Gue
 }
 
 // isBeingMade reports whether a guest's creation has not come to its end.
-func isBeingMade(config *proxmox.GuestConfig) bool {
+func isBeingMade(config *guestconfig.Config) bool {
 	marker, marked := config.Marker()
 	return marked && marker.Creating
 }
 
 // claim decides by the marker whether the guest may be imported as is wanted.
-func (s *search) claim(config *proxmox.GuestConfig) (proxmox.Guest, error) {
+func (s *search) claim(config *guestconfig.Config) (proxmox.Guest, error) {
 	guest := proxmox.Guest{
 		Kind: s.kind.Kind, VMID: config.VMID, Node: config.Node,
 		SMBIOSUUID: config.SMBIOSUUID(), CTime: config.CTime(), MACs: config.MACs(),

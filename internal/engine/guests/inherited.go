@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // The state holds what is configured, and within a configured device what only Proxmox VE can
@@ -31,6 +31,6 @@ func (d *Draft) Save(ctx context.Context, resp *resource.ModifyPlanResponse) {
 }
 
 // inherit gives a state the guest's own values for the settings that isOpen selects.
-func (k *Kind) inherit(state settings.Document, config *proxmox.GuestConfig, isOpen func(attr.Value) bool) {
+func (k *Kind) inherit(state settings.Document, config *guestconfig.Config, isOpen func(attr.Value) bool) {
 	state.Put(k.Table.Inherit(k.Table.Own(state), k.Everything(Wanted(config)), isOpen))
 }

@@ -13,12 +13,13 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // Kind is what tells the resource of one kind of guests from that of the other.
 type Kind struct {
-	proxmox.Kind
+	guestconfig.Kind
 	// NameAttribute holds the guest's name.
 	NameAttribute string
 	// Birthmark is what a guest without a marker is known by, for a human.
@@ -34,14 +35,14 @@ type Kind struct {
 	Content string
 	// Addresses finds the addresses of a guest's network devices, asking for them
 	// once, without waiting, where asks is set; d is its plan or state.
-	Addresses func(ctx context.Context, client *proxmox.Client, config *proxmox.GuestConfig, d settings.Document, asks bool) Found
+	Addresses func(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document, asks bool) Found
 	// AddressSources are what the addresses of a network device depend on.
 	AddressSources func(d settings.Document, slot string) []attr.Value
 }
 
 // title is the kind at the beginning of a sentence.
 func (k *Kind) title() string {
-	if k.Kind == proxmox.KindContainer {
+	if k.Kind == guestconfig.KindContainer {
 		return "Container"
 	}
 	return k.String()

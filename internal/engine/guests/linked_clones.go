@@ -12,6 +12,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -76,7 +77,7 @@ func (k *Kind) linkedClones(ctx context.Context, client *proxmox.Client, vmid in
 
 // isMarked reports whether a guest carries a marker of this provider.
 func isMarked(ctx context.Context, client *proxmox.Client, guest proxmox.Resource) bool {
-	config, err := client.View.GuestConfig(ctx, proxmox.Kind(guest.Type), guest.Node, guest.VMID)
+	config, err := client.View.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, guest.VMID)
 	if err != nil {
 		return false
 	}

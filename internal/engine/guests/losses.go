@@ -14,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -27,7 +28,7 @@ type loss struct {
 	guessed bool
 
 	data   *tfbase.ProviderData
-	config *proxmox.GuestConfig
+	config *guestconfig.Config
 }
 
 // warnLosses names what PVE deletes with a guest. Each guest has its own summaries: of warnings
@@ -68,7 +69,7 @@ func bullets(lines []string) string { return "  - " + strings.Join(lines, "\n  -
 
 func (l loss) diskRemedy() string {
 	keep := "attach a proxmox_volume instead, which outlives its VM"
-	if l.guest.Kind == proxmox.KindContainer {
+	if l.guest.Kind == guestconfig.KindContainer {
 		keep = "mount a volume that the container does not own"
 	}
 	if l.replaced {
@@ -86,7 +87,7 @@ func (l loss) settingsRemedy() string {
 }
 
 // dataDisks are the guest's own volumes beside its boot disk or root volume, as "slot: volume".
-func dataDisks(config *proxmox.GuestConfig) []string {
+func dataDisks(config *guestconfig.Config) []string {
 	if config.Template() {
 		return nil
 	}
@@ -124,7 +125,7 @@ func (l loss) snapshots(ctx context.Context) ([]string, error) {
 // where a network device is filtered.
 func (l loss) firewall(ctx context.Context) ([]string, error) {
 	scope := proxmox.FirewallScope{Kind: proxmox.FirewallVM, VMID: l.guest.VMID, Node: l.guest.Node}
-	if l.guest.Kind == proxmox.KindContainer {
+	if l.guest.Kind == guestconfig.KindContainer {
 		scope.Kind = proxmox.FirewallContainer
 	}
 	if !l.replaced && len(l.config.UnfilteredNICs()) == len(l.config.NICs()) {

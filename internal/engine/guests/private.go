@@ -8,6 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -60,7 +61,7 @@ type birth struct {
 }
 
 // SaveBirth keeps what tells the guest of a configuration apart when its marker is gone.
-func SaveBirth(ctx context.Context, to tfbase.PrivateWriter, config *proxmox.GuestConfig, diags *diag.Diagnostics) {
+func SaveBirth(ctx context.Context, to tfbase.PrivateWriter, config *guestconfig.Config, diags *diag.Diagnostics) {
 	saveBirth(ctx, to, proxmox.Guest{SMBIOSUUID: config.SMBIOSUUID(), CTime: config.CTime(), MACs: config.MACs()}, diags)
 }
 

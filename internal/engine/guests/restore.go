@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -23,15 +24,15 @@ import (
 const restoreFrom = "restore_from"
 
 // RestoreFrom is the attribute of that name; instead is what it takes the place of.
-func RestoreFrom(kind proxmox.Kind, instead string) schema.Attribute {
+func RestoreFrom(kind guestconfig.Kind, instead string) schema.Attribute {
 	return schema.StringAttribute{
 		Optional: true, Computed: true,
 		MarkdownDescription: fmt.Sprintf("The backup to restore the %[1]s from: a volume id that its node can read, such as `%[2]s`. "+
 			"It takes precedence over %[3]s, which may stay configured. "+
 			"The restored guest gets its own MAC addresses and `uid`, so it can run beside the original; settings that are not configured come from the backup. "+
 			"%[4]s Removing it changes nothing, and setting it on an imported guest does not force replacement.",
-			kind, map[proxmox.Kind]string{
-				proxmox.KindVM: "local:backup/vzdump-qemu-110-2026_01_31-02_00_00.vma.zst", proxmox.KindContainer: "local:backup/vzdump-lxc-110-2026_01_31-02_00_00.tar.zst",
+			kind, map[guestconfig.Kind]string{
+				guestconfig.KindVM: "local:backup/vzdump-qemu-110-2026_01_31-02_00_00.vma.zst", guestconfig.KindContainer: "local:backup/vzdump-lxc-110-2026_01_31-02_00_00.tar.zst",
 			}[kind], instead, Recreates(kind.String())),
 	}
 }
@@ -67,7 +68,7 @@ func (d *Draft) PlanRestore(known bool) {
 // CheckBackup checks the backup that a new guest is made from, and reads what the guest in
 // it has. storage is for the volumes, "" for where those of the backup were. It returns nil
 // after an error, and while the backup is not known.
-func (c *Checker) CheckBackup(ctx context.Context, storage string) *proxmox.GuestConfig {
+func (c *Checker) CheckBackup(ctx context.Context, storage string) *guestconfig.Config {
 	d, here := c.draft, settings.At(restoreFrom)
 	if !c.CheckNodeOfNew(ctx) || !settings.IsKnown(d.Config.Values[restoreFrom]) {
 		return nil
@@ -100,7 +101,7 @@ func (c *Checker) CheckBackup(ctx context.Context, storage string) *proxmox.Gues
 }
 
 // checkOrigins checks that the storages of the guest in a backup are there still.
-func (c *Checker) checkOrigins(ctx context.Context, backup *proxmox.GuestConfig) {
+func (c *Checker) checkOrigins(ctx context.Context, backup *guestconfig.Config) {
 	storages, err := c.Client.View.Storages(ctx, c.Node)
 	if err != nil {
 		c.ExplainNode(ctx, err)
@@ -147,7 +148,7 @@ func (a *Apply) Restore(ctx context.Context, storage string) error {
 	if settings.IsNull(a.Config.Values["description"]) {
 		description = codec.SplitDescription(backup.Description())
 	}
-	if a.Kind.Kind == proxmox.KindContainer {
+	if a.Kind.Kind == guestconfig.KindContainer {
 		// PVE's default is "local", wherever the container was.
 		storage = cmp.Or(storage, codec.ParseMount(backup.Get("rootfs")).Storage())
 	}

@@ -16,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -36,7 +37,7 @@ func AttachedTo(bridges ...string) GuestUse {
 	return GuestUse{Slot: "net", Property: settings.Prop{Name: "bridge"}, Names: bridges}
 }
 
-func (u GuestUse) isIn(config *proxmox.GuestConfig) bool {
+func (u GuestUse) isIn(config *guestconfig.Config) bool {
 	for key, value := range config.Current {
 		if strings.TrimRight(key, "0123456789") != u.Slot {
 			continue
@@ -67,7 +68,7 @@ func (u GuestUse) guests(ctx context.Context, client *proxmox.Client) ([]string,
 			continue
 		}
 		reads.Go(func() error {
-			config, err := client.View.GuestConfig(ctx, proxmox.Kind(guest.Type), guest.Node, guest.VMID)
+			config, err := client.View.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, guest.VMID)
 			if err == nil && u.isIn(config) {
 				found[i] = strings.TrimSuffix(fmt.Sprintf("%d (%s)", guest.VMID, cmp.Or(config.Current["name"], config.Current["hostname"])), " ()")
 			}

@@ -6,14 +6,14 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
-	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // Slots are the keys of a map of devices.
 type Slots struct {
 	// Names are those of the slots, before their numbers.
-	Names proxmox.Slots
+	Names guestconfig.Slots
 	// Keys checks what is no numbered slot, where the map has other keys; nil is slots.
 	Keys validator.String
 	// Key is the name of the configuration keys where it is another one.
@@ -33,7 +33,7 @@ func (s *Slots) validator() validator.String {
 }
 
 // Numbered are the slots of one name, under the keys that are called the same.
-func Numbered(name string) *Slots { return &Slots{Names: proxmox.Slots{name}} }
+func Numbered(name string) *Slots { return &Slots{Names: guestconfig.Slots{name}} }
 
 // KeyOf is the configuration key of a slot.
 func (s *Slots) KeyOf(slot string) string {

@@ -9,6 +9,7 @@ import (
 
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -145,7 +146,7 @@ func (a *assessment) judgeTemplate(ctx context.Context, vmid int, guests []proxm
 	switch {
 	case err != nil:
 		return unknown, err.Error()
-	case guest.Type != string(proxmox.KindVM):
+	case guest.Type != string(guestconfig.KindVM):
 		return unmet, fmt.Sprintf("%q is a container", guest.Name)
 	case !bool(guest.Template):
 		return unmet, fmt.Sprintf("%q is a VM, not a template: convert it with `qm template %d`", guest.Name, vmid)

@@ -9,11 +9,12 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // findAddresses tells the configured addresses of interfaces that have static ones.
 // Those that lease theirs are asked of a running container, in one call.
-func findAddresses(ctx context.Context, client *proxmox.Client, config *proxmox.GuestConfig, _ settings.Document, asks bool) guests.Found {
+func findAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, _ settings.Document, asks bool) guests.Found {
 	found := guests.Configured(addressing(config))
 	if !tells(found.Given) {
 		return found
@@ -28,7 +29,7 @@ func findAddresses(ctx context.Context, client *proxmox.Client, config *proxmox.
 }
 
 // askAddresses are those that a running container has, and the configured ones.
-func askAddresses(ctx context.Context, client *proxmox.Client, config *proxmox.GuestConfig) (guests.Found, error) {
+func askAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config) (guests.Found, error) {
 	found, slots := guests.Configured(addressing(config)), map[string]string{}
 	for key, value := range guests.Wanted(config) {
 		if mac, ok := (settings.Prop{Name: "hwaddr"}).Get(value); ok && networkGroup.Has(key) {
@@ -42,7 +43,7 @@ func askAddresses(ctx context.Context, client *proxmox.Client, config *proxmox.G
 
 // addressing is how the interfaces are configured to have their addresses, as far as they
 // are.
-func addressing(config *proxmox.GuestConfig) map[string]guests.Addressing {
+func addressing(config *guestconfig.Config) map[string]guests.Addressing {
 	given := map[string]guests.Addressing{}
 	for key, value := range guests.Wanted(config) {
 		if how := guests.AddressingOf(value); networkGroup.Has(key) && (how.Told || len(how.Static) > 0) {

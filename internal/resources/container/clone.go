@@ -10,6 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -32,7 +33,7 @@ func (a *containerApply) clone(ctx context.Context) error {
 		description = codec.SplitDescription(source.Description())
 	}
 	return a.Take(lifecycle.CreateClone(ctx, a.Client, lifecycle.CloneSpec{
-		Kind: proxmox.KindContainer, TemplateNode: source.Node, Template: source.VMID, Linked: isLinked(a.Plan),
+		Kind: guestconfig.KindContainer, TemplateNode: source.Node, Template: source.VMID, Linked: isLinked(a.Plan),
 		Storage: storageOfClone(a.Config, a.Defaults), Pool: a.Pool(),
 		Name: a.Plan.Text("hostname"), Description: description, UID: codec.NewUID(), VMID: a.Plan.Integer("vmid"), Progress: a.Progress(ctx),
 	}))
@@ -48,21 +49,21 @@ func storageOfClone(config settings.Document, defaults tfbase.Defaults) string {
 }
 
 // readSource finds and reads a container that can be cloned: PVE copies none that runs.
-func readSource(ctx context.Context, client *proxmox.Client, vmid int) (*proxmox.GuestConfig, error) {
+func readSource(ctx context.Context, client *proxmox.Client, vmid int) (*guestconfig.Config, error) {
 	guest, listed, err := client.View.Guest(ctx, vmid)
 	switch {
 	case err != nil:
 		return nil, err
 	case !listed:
 		return nil, fmt.Errorf("there is no guest %d in the cluster, or the token may not see it, which takes VM.Audit on /vms/%d", vmid, vmid)
-	case guest.Type != string(proxmox.KindContainer):
+	case guest.Type != string(guestconfig.KindContainer):
 		return nil, fmt.Errorf("guest %d is a VM, not a container", vmid)
 	}
-	config, err := client.View.GuestConfig(ctx, proxmox.KindContainer, guest.Node, vmid)
+	config, err := client.View.GuestConfig(ctx, guestconfig.KindContainer, guest.Node, vmid)
 	if err != nil || config.Template() {
 		return config, err
 	}
-	live, err := client.View.LiveGuests(ctx, guest.Node, proxmox.KindContainer)
+	live, err := client.View.LiveGuests(ctx, guest.Node, guestconfig.KindContainer)
 	if err == nil && live[vmid].Status == guests.PowerRunning {
 		err = fmt.Errorf("container %d %q is running, and Proxmox VE cannot clone a running container: stop it, or convert it to a template", vmid, config.Name())
 	}

@@ -18,6 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // configure brings the container to its node, its volumes to their size and storage, and
@@ -94,7 +95,7 @@ func (a *containerApply) firstSettings(had map[string]string) (map[string]string
 
 // compare says what to change in a container's configuration, all at once. The
 // marker stays as it is.
-func (a *containerApply) compare(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
+func (a *containerApply) compare(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 	w, err := a.Writer(config, a.newDevice)
 	if err == nil {
 		err = a.correctSizes(config, w.Now)
@@ -169,7 +170,7 @@ func (a *containerApply) destroyVolumes(ctx context.Context) error {
 	if len(gone) == 0 {
 		return nil
 	}
-	err := a.Configure(ctx, func(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
+	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		var update proxmox.ConfigUpdate
 		for key, unused := range config.Unused() {
 			if slices.Contains(gone, unused.Volume) {

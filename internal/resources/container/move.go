@@ -11,8 +11,8 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // volumeAt is where a volume is configured.
@@ -100,7 +100,7 @@ func (d *containerDraft) checkMoves() {
 }
 
 // moveVolumes brings volumes to the storages that are configured.
-func (a *containerApply) moveVolumes(ctx context.Context, config *proxmox.GuestConfig) error {
+func (a *containerApply) moveVolumes(ctx context.Context, config *guestconfig.Config) error {
 	storages := ofVolumes(a.Config, "storage")
 	for _, slot := range slices.Sorted(maps.Keys(storages)) {
 		if !isElsewhere(codec.ParseMount(config.Get(slot)), storages[slot]) {

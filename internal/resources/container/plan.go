@@ -13,8 +13,8 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/privileges"
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -23,7 +23,7 @@ type containerDraft struct {
 	*guests.Draft
 	// source is the one that a new container is cloned from, or the one in its backup; nil
 	// where there is none, or it is not known.
-	source *proxmox.GuestConfig
+	source *guestconfig.Config
 }
 
 // ModifyPlan decides what the plan holds, and checks everything that can be

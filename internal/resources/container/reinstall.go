@@ -13,7 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
-	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // sourceOf is the word in the marker of a container that is being made: what it is
@@ -59,7 +59,7 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 		Guest: a.Guest, Keep: kept, New: made, Power: a.PowerOptions(ctx), Had: had,
 		Ran:  a.State.Text("status") == guests.PowerRunning,
 		Hold: !settings.IsNull(a.Plan.Values["ha"]) || !settings.IsNull(a.Plan.Values["replication"]),
-		Check: func(config *proxmox.GuestConfig) error {
+		Check: func(config *guestconfig.Config) error {
 			return kind.CheckUnknown(a.Plan, guests.Everything(config), withConfigured(a.Known, a.Config, a.Plan))
 		},
 	}))
@@ -89,7 +89,7 @@ func (a *containerApply) had(ctx context.Context) (map[string]string, error) {
 }
 
 // checkRawLines refuses to destroy a container with raw lxc.* lines.
-func (a *containerApply) checkRawLines(ctx context.Context, config *proxmox.GuestConfig) error {
+func (a *containerApply) checkRawLines(ctx context.Context, config *guestconfig.Config) error {
 	if marker, _ := config.Marker(); marker.Creating && marker.Source == sourceOf(a.Plan) {
 		return nil // It is the new container already.
 	}

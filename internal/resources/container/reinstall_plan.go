@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -148,7 +149,7 @@ func (d *containerDraft) checkReinstall(ctx context.Context, c *guests.Checker) 
 const backupSnapshot = "vzdump"
 
 // checkSnapshots refuses a container with snapshots. The apply waits for a running backup.
-func (d *containerDraft) checkSnapshots(ctx context.Context, c *guests.Checker, config *proxmox.GuestConfig) {
+func (d *containerDraft) checkSnapshots(ctx context.Context, c *guests.Checker, config *guestconfig.Config) {
 	here := settings.At("reinstall")
 	snapshots, err := c.Client.Containers.Snapshots(ctx, config.Node, config.VMID)
 	explain.AddAttributeError(d.Diags, here, "list the container's snapshots", err)
@@ -183,7 +184,7 @@ func (d *containerDraft) checkUnmanagedHA(ctx context.Context, c *guests.Checker
 		return
 	}
 	// The list has a resource for some seconds after an interrupted reinstall removed it.
-	if status, err := c.Client.View.HA(ctx); err == nil && status.Services[proxmox.HASID(proxmox.KindContainer, vmid)].Settings() == nil {
+	if status, err := c.Client.View.HA(ctx); err == nil && status.Services[proxmox.HASID(guestconfig.KindContainer, vmid)].Settings() == nil {
 		return
 	}
 	d.Diags.AddAttributeError(settings.At("ha"), fmt.Sprintf("Cannot reinstall container %d: its HA resource is not configured here", vmid),
@@ -260,7 +261,7 @@ func (d *containerDraft) checkKept() {
 }
 
 // unwritable names the keys that this sign-in could not write again.
-func unwritable(c *guests.Checker, config *proxmox.GuestConfig) []string {
+func unwritable(c *guests.Checker, config *guestconfig.Config) []string {
 	if c.Client.IsRoot() {
 		return nil
 	}

@@ -8,7 +8,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -34,7 +34,7 @@ func NewDataSource() datasource.DataSource { return guests.NewDataSource(kind) }
 
 // kind is what tells containers from VMs.
 var kind = &guests.Kind{
-	Kind:           proxmox.KindContainer,
+	Kind:           guestconfig.KindContainer,
 	NameAttribute:  "hostname",
 	Birthmark:      birthmark,
 	Table:          table,

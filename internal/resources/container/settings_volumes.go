@@ -12,8 +12,8 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
@@ -23,7 +23,7 @@ const rootSlot = "rootfs"
 const rawLine = settings.OneLine | settings.Bytes
 
 // otherVolumes are the slots of volumes beside the root volume, detached ones among them.
-var otherVolumes = proxmox.Slots{"mp", "unused"}
+var otherVolumes = guestconfig.Slots{"mp", "unused"}
 
 var rootGroup = &settings.Group{
 	Name: "root_volume", Device: rootSlot, Lasting: true, InDevices: true,

@@ -10,6 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // checkSizes refuses to shrink a volume, and to resize one of another guest.
@@ -58,7 +59,7 @@ func (d *containerDraft) checkUnlimited(ctx context.Context, c *guests.Checker) 
 // correctSizes writes the real size into the values of configured volumes. A resize changes only
 // the value in force, so a pending one would bring back the old size at the next start. And a ZFS
 // rollback on PVE 8 restores size= but not the size.
-func (a *containerApply) correctSizes(config *proxmox.GuestConfig, values map[string]string) error {
+func (a *containerApply) correctSizes(config *guestconfig.Config, values map[string]string) error {
 	for slot := range ofVolumes(a.Config, "size_gib") {
 		wanted, real := codec.ParseMount(values[slot]), codec.ParseMount(config.Get(slot))
 		if wanted.Size == nil || real.Size == nil || wanted.Volume != real.Volume {

@@ -17,7 +17,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/fenceconfig"
-	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/computed"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
@@ -109,7 +109,7 @@ func addTarget(all map[string]schema.Attribute) {
 	all["uid"] = schema.StringAttribute{Optional: true, MarkdownDescription: fenceconfig.Docs["uid"], PlanModifiers: replaced}
 	all["nics"] = schema.SetAttribute{
 		Optional: true, ElementType: types.StringType, MarkdownDescription: fenceconfig.Docs["nics"],
-		Validators:    []validator.Set{setvalidator.SizeAtLeast(1), setvalidator.ValueStringsAre(validators.Slot(proxmox.NetworkSlots))},
+		Validators:    []validator.Set{setvalidator.SizeAtLeast(1), setvalidator.ValueStringsAre(validators.Slot(guestconfig.NetworkSlots))},
 		PlanModifiers: []planmodifier.Set{setplanmodifier.RequiresReplace()},
 	}
 	all["foreign"] = flag(fenceconfig.Docs["foreign"])

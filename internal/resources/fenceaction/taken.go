@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types/basetypes"
 
 	"terraform-provider-proxmox/internal/fencing"
-	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // taken is a [fencing.Before] in state.
@@ -26,7 +26,7 @@ type takenGuest struct {
 }
 
 // kinds are the words for the kinds of guests.
-var kinds = map[string]proxmox.Kind{"vm": proxmox.KindVM, "container": proxmox.KindContainer}
+var kinds = map[string]guestconfig.Kind{"vm": guestconfig.KindVM, "container": guestconfig.KindContainer}
 
 var takenTypes = map[string]attr.Type{
 	"guests": types.ListType{ElemType: types.ObjectType{AttrTypes: map[string]attr.Type{

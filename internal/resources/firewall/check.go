@@ -16,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -96,8 +97,8 @@ func (c *check) guest(ctx context.Context) {
 	if c.want.options[keyEnable] != "1" {
 		return
 	}
-	var config *proxmox.GuestConfig
-	if c.scope.GuestKind() == proxmox.KindContainer {
+	var config *guestconfig.Config
+	if c.scope.GuestKind() == guestconfig.KindContainer {
 		config, err = c.client.Containers.Config(ctx, listed.Node, c.scope.VMID)
 	} else {
 		config, err = c.client.VMs.Config(ctx, listed.Node, c.scope.VMID)

@@ -11,6 +11,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/firewall/plan"
 )
 
@@ -104,7 +105,7 @@ func (j *job) change(ctx context.Context, call func(proxmox.FirewallPermission) 
 }
 
 // lookAt warns of network devices that the firewall does not see.
-func (j *job) lookAt(config *proxmox.GuestConfig) {
+func (j *job) lookAt(config *guestconfig.Config) {
 	if j.warned || config == nil || j.want.options[keyEnable] != "1" {
 		return
 	}
@@ -112,7 +113,7 @@ func (j *job) lookAt(config *proxmox.GuestConfig) {
 	warnOfNICs(j.scope, config, j.diags)
 }
 
-func warnOfNICs(scope proxmox.FirewallScope, config *proxmox.GuestConfig, diags *diag.Diagnostics) {
+func warnOfNICs(scope proxmox.FirewallScope, config *guestconfig.Config, diags *diag.Diagnostics) {
 	if slots := config.UnfilteredNICs(); len(slots) > 0 {
 		diags.AddWarning(fmt.Sprintf("The firewall of %s does not filter %s", scope, strings.Join(slots, ", ")),
 			"A guest's firewall applies only to network devices that have it enabled: set firewall = true in the guest's network.")

@@ -16,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/firewall/traffic"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -47,7 +48,7 @@ func newBench(t *testing.T) *bench {
 	})
 	b.watcher = b.connect(nil)
 	must(t, b.makeGuest())
-	b.guest, err = b.client.Gate.Marked(t.Context(), proxmox.KindVM, benchVMID)
+	b.guest, err = b.client.Gate.Marked(t.Context(), guestconfig.KindVM, benchVMID)
 	must(t, err)
 	return b
 }

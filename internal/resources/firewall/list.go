@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/listing"
 )
 
@@ -60,7 +61,7 @@ type census struct {
 }
 
 func (c census) candidates(ctx context.Context) ([]listing.Candidate, error) {
-	looks, err := listing.Looks(ctx, c.client, c.bounds, c.filter.Filter, proxmox.KindVM, proxmox.KindContainer)
+	looks, err := listing.Looks(ctx, c.client, c.bounds, c.filter.Filter, guestconfig.KindVM, guestconfig.KindContainer)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +75,7 @@ func (c census) candidates(ctx context.Context) ([]listing.Candidate, error) {
 
 func (c census) ofGuest(ctx context.Context, guest listing.Guest) (*listing.Item, error) {
 	scope := proxmox.FirewallScope{Kind: proxmox.FirewallVM, VMID: guest.VMID, Node: guest.Node}
-	if guest.Kind == proxmox.KindContainer {
+	if guest.Kind == guestconfig.KindContainer {
 		scope.Kind = proxmox.FirewallContainer
 	}
 	return c.item(ctx, scope, guest.String(), guest.Marker.UID)

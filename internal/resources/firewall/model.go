@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types/basetypes"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -328,7 +329,7 @@ func (m members) value() attr.Value {
 func (r ruleset) byKind() (ordinary, filters map[string]members) {
 	ordinary, filters = map[string]members{}, map[string]members{}
 	for name, set := range r.sets {
-		if nic, ok := strings.CutPrefix(name, filterSet); ok && proxmox.NetworkSlots.Has(nic) {
+		if nic, ok := strings.CutPrefix(name, filterSet); ok && guestconfig.NetworkSlots.Has(nic) {
 			filters[nic] = set
 			continue
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/firewall/plan"
 	"terraform-provider-proxmox/internal/tfbase"
 )
@@ -190,7 +191,7 @@ func checkPlace(kind proxmox.FirewallKind, r proxmox.FirewallRule) []problem {
 	case r.Interface == "":
 	case kind == proxmox.FirewallGroup:
 		found = append(found, problem{"interface", "is not for rules of a security group"})
-	case ofGuest && !proxmox.NetworkSlots.Has(r.Interface):
+	case ofGuest && !guestconfig.NetworkSlots.Has(r.Interface):
 		found = append(found, problem{"interface", "must be the slot of the guest's network device, such as net0"})
 	case !interfaceForm.MatchString(r.Interface):
 		found = append(found, problem{"interface", "must be the name of an interface, such as vmbr0"})

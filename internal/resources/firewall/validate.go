@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -132,14 +133,14 @@ func (v *validation) names() {
 		if !setReference.MatchString("+" + name) {
 			v.refuse(at, "is not a set's name: lower-case letters, digits, hyphens and underscores, beginning with a letter")
 		}
-		if nic, ok := strings.CutPrefix(name, filterSet); ok && proxmox.NetworkSlots.Has(nic) {
+		if nic, ok := strings.CutPrefix(name, filterSet); ok && guestconfig.NetworkSlots.Has(nic) {
 			v.refuse(at, "is managed by spoof_protection: configure it there")
 		}
 		v.members(at, value)
 	}
 	for nic, value := range m.Spoofing.Elements() {
 		at := path.Root("spoof_protection").AtMapKey(nic)
-		if !proxmox.NetworkSlots.Has(nic) {
+		if !guestconfig.NetworkSlots.Has(nic) {
 			v.refuse(at, "is not the slot of a network device, such as net0")
 		}
 		v.members(at, value)

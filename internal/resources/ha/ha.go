@@ -20,6 +20,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/rows"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
@@ -157,7 +158,7 @@ func sendRule(ctx context.Context, client *proxmox.Client, params url.Values) er
 		if !there {
 			return fmt.Errorf("guest %d does not exist, or the token lacks VM.Audit on it", vmid)
 		}
-		guests[i] = proxmox.HASID(proxmox.Kind(guest.Type), vmid)
+		guests[i] = proxmox.HASID(guestconfig.Kind(guest.Type), vmid)
 	}
 	params.Set("resources", strings.Join(guests, ","))
 	return nil

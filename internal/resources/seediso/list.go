@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/seedconfig"
 	"terraform-provider-proxmox/internal/storagefiles"
 	"terraform-provider-proxmox/internal/tfbase/listing"
@@ -93,7 +94,7 @@ func (c *census) candidates(ctx context.Context) ([]listing.Candidate, error) {
 		return candidates, nil
 	}
 	// The seeds of guests are named by the guests' uids.
-	guests, unread, err := listing.UIDs(ctx, c.files.Client, c.bounds, proxmox.KindVM)
+	guests, unread, err := listing.UIDs(ctx, c.files.Client, c.bounds, guestconfig.KindVM)
 	if err != nil {
 		return nil, err
 	}

@@ -17,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/seedconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -64,7 +65,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if !use.Check(ctx, r.Data.Client, diags) {
 		return
 	}
-	if guest.Kind == proxmox.KindContainer && plan.IncludeRAM.ValueBool() {
+	if guest.Kind == guestconfig.KindContainer && plan.IncludeRAM.ValueBool() {
 		diags.AddAttributeError(path.Root("include_ram"), "Cannot include RAM in the snapshot of a container", "Remove include_ram: Proxmox VE saves the memory of VMs only.")
 	}
 	able, err := r.Data.Client.Guests(guest.Kind).CanSnapshot(ctx, guest.Node, vmid)
@@ -144,7 +145,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	var found proxmox.Snapshot
 	var exists bool
 	if err == nil {
-		found, exists, err = lifecycle.SeekSnapshot(ctx, client, &proxmox.GuestConfig{Kind: guest.Kind, Node: guest.Node, VMID: vmid}, name, state.is)
+		found, exists, err = lifecycle.SeekSnapshot(ctx, client, &guestconfig.Config{Kind: guest.Kind, Node: guest.Node, VMID: vmid}, name, state.is)
 	}
 	switch {
 	case apierrors.IsUnavailable(err), proxmox.HasStanding(err, proxmox.Unreachable):
@@ -260,7 +261,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 	guest, err := lifecycle.Find(ctx, client, int(id), "")
 	exists := false
 	if err == nil {
-		_, exists, err = lifecycle.FindSnapshot(ctx, client, &proxmox.GuestConfig{Kind: guest.Kind, Node: guest.Node, VMID: guest.VMID}, name)
+		_, exists, err = lifecycle.FindSnapshot(ctx, client, &guestconfig.Config{Kind: guest.Kind, Node: guest.Node, VMID: guest.VMID}, name)
 	}
 	if err == nil && !exists {
 		err = fmt.Errorf("%s has no snapshot of that name", guest)

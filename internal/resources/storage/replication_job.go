@@ -20,6 +20,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
@@ -85,7 +86,7 @@ func checkReplicationJob(ctx context.Context, c *objects.Change) {
 	if err != nil || !there {
 		return // PVE says it then.
 	}
-	config, err := c.Client.View.GuestConfig(ctx, proxmox.Kind(guest.Type), guest.Node, vmid)
+	config, err := c.Client.View.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, vmid)
 	if err != nil {
 		return
 	}

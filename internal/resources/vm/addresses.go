@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // agentPatience bounds the one question that a refresh puts to an agent. PVE
@@ -21,7 +22,7 @@ const agentPatience = 5 * time.Second
 // findAddresses asks the agent of a running guest, once and never waiting. Without
 // its word the addresses are those that the seed or cloud-init was given; they are
 // stale where the agent should know and did not answer.
-func findAddresses(ctx context.Context, client *proxmox.Client, config *proxmox.GuestConfig, d settings.Document, asks bool) guests.Found {
+func findAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document, asks bool) guests.Found {
 	values := guests.Wanted(config)
 	found := guests.Configured(addressing(values, d))
 	if !agentEnabled(values) {
@@ -39,7 +40,7 @@ func findAddresses(ctx context.Context, client *proxmox.Client, config *proxmox.
 }
 
 // askAddresses are what the agent says.
-func askAddresses(ctx context.Context, client *proxmox.Client, config *proxmox.GuestConfig, d settings.Document) (guests.Found, error) {
+func askAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document) (guests.Found, error) {
 	interfaces, err := client.VMs.AgentInterfaces(ctx, config.Node, config.VMID)
 	values := guests.Wanted(config)
 	return addressesByMAC(values, addressing(values, d), interfaces), err

@@ -10,8 +10,8 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // checkAttach wants the volume for a new slot to be an unused one of this very
@@ -28,7 +28,7 @@ func (d *vmDraft) checkAttach(at path.Path, slot string, disk map[string]attr.Va
 	}
 	var unused []string
 	for slot, device := range settings.Entries(d.State.Values["devices"]) {
-		if held, err := codec.ParseDisk(settings.TextOf(device)); err == nil && proxmox.UnusedSlots.Has(slot) {
+		if held, err := codec.ParseDisk(settings.TextOf(device)); err == nil && guestconfig.UnusedSlots.Has(slot) {
 			unused = append(unused, held.Volume)
 		}
 	}
@@ -51,7 +51,7 @@ func (d *vmDraft) attached(slot string, real codec.Disk, disk map[string]attr.Va
 }
 
 // checkUnused is [vmDraft.checkAttach] once more, right before the change.
-func checkUnused(config *proxmox.GuestConfig, slot, volume string) error {
+func checkUnused(config *guestconfig.Config, slot, volume string) error {
 	for _, disk := range config.Unused() {
 		if disk.Volume == volume {
 			return nil

@@ -12,8 +12,8 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // checkSettings checks what can be known without a call.
@@ -123,7 +123,7 @@ func (d *vmDraft) checkAddressed() {
 		return
 	}
 	if template == nil {
-		template = &proxmox.GuestConfig{}
+		template = &guestconfig.Config{}
 	}
 	drives := slices.Collect(maps.Values(template.CDROMs()))
 	isWindows := strings.HasPrefix(cmp.Or(d.Plan.Text("os_type"), template.Get("ostype")), "w")

@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -44,7 +45,7 @@ func (d *vmDraft) checkTemplate(ctx context.Context, c *guests.Checker) {
 
 // checkPassthrough rejects a template with a PCI or USB device of its node, which only root@pam may
 // clone.
-func (d *vmDraft) checkPassthrough(c *guests.Checker, template *proxmox.GuestConfig) {
+func (d *vmDraft) checkPassthrough(c *guests.Checker, template *guestconfig.Config) {
 	for _, slot := range slices.Sorted(maps.Keys(template.Current)) {
 		if isPassthrough(slot, template.Get(slot)) && !c.Client.IsRoot() {
 			d.Diags.AddAttributeError(settings.At("template"), fmt.Sprintf("Only root@pam can clone template %d: it has a device of its node", template.VMID),
@@ -84,7 +85,7 @@ func (d *vmDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 
 // checkInherited checks what is configured against what the VM has from its template, or
 // from its backup.
-func (d *vmDraft) checkInherited(template *proxmox.GuestConfig) {
+func (d *vmDraft) checkInherited(template *guestconfig.Config) {
 	d.template = template
 	d.Has = kind.Everything(guests.Wanted(template))
 	d.checkCompany(d.Has)
@@ -97,7 +98,7 @@ func (d *vmDraft) checkInherited(template *proxmox.GuestConfig) {
 }
 
 // origin names a template, or the backup, which has no id.
-func origin(template *proxmox.GuestConfig) string {
+func origin(template *guestconfig.Config) string {
 	if template.VMID == 0 {
 		return "the backup"
 	}
@@ -105,7 +106,7 @@ func origin(template *proxmox.GuestConfig) string {
 }
 
 // findTemplate reads the template's configuration.
-func (d *vmDraft) findTemplate(ctx context.Context, c *guests.Checker, vmid int) (*proxmox.GuestConfig, bool) {
+func (d *vmDraft) findTemplate(ctx context.Context, c *guests.Checker, vmid int) (*guestconfig.Config, bool) {
 	here := settings.At("template")
 	if c.Bounds.Contains(vmid) {
 		d.Diags.AddAttributeError(here, fmt.Sprintf("Template %d is inside the vmid_range", vmid),
@@ -126,12 +127,12 @@ func (d *vmDraft) findTemplate(ctx context.Context, c *guests.Checker, vmid int)
 var errNoGuest = errors.New("there is no guest")
 
 // readTemplate finds and reads a template by its vmid.
-func readTemplate(ctx context.Context, client *proxmox.Client, vmid int) (*proxmox.GuestConfig, error) {
+func readTemplate(ctx context.Context, client *proxmox.Client, vmid int) (*guestconfig.Config, error) {
 	guest, listed, err := client.View.Guest(ctx, vmid)
 	switch {
 	case err != nil:
 		return nil, err
-	case listed && guest.Type != string(proxmox.KindVM):
+	case listed && guest.Type != string(guestconfig.KindVM):
 		return nil, fmt.Errorf("guest %d is a container, not a VM template", vmid)
 	case listed:
 		config, err := client.View.VMConfig(ctx, guest.Node, vmid)
@@ -152,7 +153,7 @@ func readTemplate(ctx context.Context, client *proxmox.Client, vmid int) (*proxm
 
 // checkBootDisk refuses a first slot that only looks like the boot disk: it
 // would be a new, empty disk beside the one that the guest boots from.
-func (d *vmDraft) checkBootDisk(template *proxmox.GuestConfig) {
+func (d *vmDraft) checkBootDisk(template *guestconfig.Config) {
 	boot, ok := template.BootDisk()
 	if !ok {
 		return
@@ -170,7 +171,7 @@ func (d *vmDraft) checkBootDisk(template *proxmox.GuestConfig) {
 	}
 }
 
-func (d *vmDraft) checkTemplateDisk(template *proxmox.GuestConfig, slot string, disk map[string]attr.Value) {
+func (d *vmDraft) checkTemplateDisk(template *guestconfig.Config, slot string, disk map[string]attr.Value) {
 	here := settings.At("disks").AtMapKey(slot)
 	if _, isDrive := template.CDROMs()[slot]; isDrive {
 		d.Diags.AddAttributeError(here, "Cannot use "+slot+" for a disk: it is a CD-ROM drive", fmt.Sprintf("In %s it is %s=%s. A disk needs another slot.", origin(template), slot, template.Get(slot)))

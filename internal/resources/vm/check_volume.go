@@ -14,8 +14,8 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // checkVolumes rejects what Proxmox VE would reject of the configured volumes, or would silently do
@@ -66,20 +66,20 @@ func (d *vmDraft) storageOfNew(slot string) string {
 }
 
 // plannedBootStorage is the boot disk's storage after its move, which comes before new volumes are created.
-func (d *vmDraft) plannedBootStorage(config *proxmox.GuestConfig) string {
+func (d *vmDraft) plannedBootStorage(config *guestconfig.Config) string {
 	boot, _ := config.BootDisk()
 	disk := settings.Entries(d.Config.Values["disks"])[boot]
 	return cmp.Or(settings.TextOf(settings.Fields(disk)["storage"]), bootStorage(config))
 }
 
 // devicesAsConfig is the VM's configuration as far as the state has it.
-func (d *vmDraft) devicesAsConfig() *proxmox.GuestConfig {
+func (d *vmDraft) devicesAsConfig() *guestconfig.Config {
 	if d.Client != nil {
-		if config, seen := d.Client.View.Seen(proxmox.KindVM, d.State.Text("node"), d.State.Integer("vmid")); seen {
+		if config, seen := d.Client.View.Seen(guestconfig.KindVM, d.State.Text("node"), d.State.Integer("vmid")); seen {
 			return config
 		}
 	}
-	config := &proxmox.GuestConfig{Kind: proxmox.KindVM, VMID: d.State.Integer("vmid"), Current: map[string]string{}}
+	config := &guestconfig.Config{Kind: guestconfig.KindVM, VMID: d.State.Integer("vmid"), Current: map[string]string{}}
 	for slot := range settings.Entries(d.State.Values["devices"]) {
 		config.Current[slot] = d.Device(slot)
 	}
@@ -120,7 +120,7 @@ func (d *vmDraft) checkLiveMove(ctx context.Context, c *guests.Checker, at path.
 		return
 	case slot == tpmGroup.Device:
 		reason = "Proxmox VE does not move the TPM state of a running VM."
-	case proxmox.DiskSlots.Has(slot) && d.losesIOUring(ctx, c, disk, target):
+	case guestconfig.DiskSlots.Has(slot) && d.losesIOUring(ctx, c, disk, target):
 		reason = fmt.Sprintf("The disk uses io_uring, which Proxmox VE does not allow on storage %s.", target)
 	default:
 		return
@@ -151,10 +151,10 @@ func (d *vmDraft) losesIOUring(ctx context.Context, c *guests.Checker, disk code
 
 // checkBackupDrives rejects a backup whose drives Proxmox VE restores wrongly: it rewrites a
 // drive's line only if that has no space, and otherwise leaves the original's volume in it.
-func (d *vmDraft) checkBackupDrives(backup *proxmox.GuestConfig) {
+func (d *vmDraft) checkBackupDrives(backup *guestconfig.Config) {
 	volumes := backup.Volumes()
 	for _, slot := range slices.Sorted(maps.Keys(volumes)) {
-		if proxmox.VolumeSlots.Has(slot) && strings.Contains(backup.Get(slot), " ") {
+		if guestconfig.VolumeSlots.Has(slot) && strings.Contains(backup.Get(slot), " ") {
 			d.Diags.AddAttributeError(settings.At("restore_from"), fmt.Sprintf("Cannot restore %s: its options contain a space", slot),
 				fmt.Sprintf("The backup has %s: %s. Proxmox VE would attach the original's volume to the restored VM, and leave the restored data as an unused disk. "+
 					"Restore it in Proxmox VE, swap the two disks before its first start, and import the VM with adopt:.", slot, backup.Get(slot)))

@@ -6,8 +6,8 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // clone clones the VM from its template.
@@ -43,7 +43,7 @@ func (a *vmApply) landing() string {
 
 // cloneSpec says what to clone. A description that is not configured is the
 // template's, which the marker would replace.
-func (a *vmApply) cloneSpec(ctx context.Context, template *proxmox.GuestConfig, way way) lifecycle.CloneSpec {
+func (a *vmApply) cloneSpec(ctx context.Context, template *guestconfig.Config, way way) lifecycle.CloneSpec {
 	description := a.Plan.Text("description")
 	if settings.IsNull(a.Config.Values["description"]) {
 		description = codec.SplitDescription(template.Description())

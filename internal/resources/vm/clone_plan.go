@@ -8,8 +8,8 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -46,7 +46,7 @@ func (d *vmDraft) planLinked() {
 
 // checkLinked refuses a linked clone of disks that are no base images. PVE makes them
 // of a template's, but on LVM and iSCSI.
-func (d *vmDraft) checkLinked(template *proxmox.GuestConfig) {
+func (d *vmDraft) checkLinked(template *guestconfig.Config) {
 	if !isLinked(d.Config) {
 		return
 	}
@@ -68,7 +68,7 @@ func (d *vmDraft) checkLinked(template *proxmox.GuestConfig) {
 
 // checkElsewhere refuses a clone to another node than the template's that cannot be, and
 // says in the plan where the VM is migrated there.
-func (d *vmDraft) checkElsewhere(ctx context.Context, c *guests.Checker, template *proxmox.GuestConfig) {
+func (d *vmDraft) checkElsewhere(ctx context.Context, c *guests.Checker, template *guestconfig.Config) {
 	here := settings.At("node")
 	way, err := findWay(ctx, c.Client, template, c.Node, d.storage())
 	switch {

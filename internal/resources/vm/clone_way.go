@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // way is how a clone gets to its node.
@@ -27,7 +28,7 @@ type way struct {
 // findWay finds the way of a clone to a node and a storage, or what speaks against it. PVE
 // clones to another node only from shared storages to such. Anything else is cloned beside
 // its template, and its disks are copied when it moves.
-func findWay(ctx context.Context, client *proxmox.Client, template *proxmox.GuestConfig, node, storage string) (way, error) {
+func findWay(ctx context.Context, client *proxmox.Client, template *guestconfig.Config, node, storage string) (way, error) {
 	drives := driveStorages(template)
 	if len(drives) == 0 {
 		return way{node: node}, nil // PVE would refuse a storage of another node.
@@ -69,7 +70,7 @@ func findWay(ctx context.Context, client *proxmox.Client, template *proxmox.Gues
 
 // deviceOfNode is a slot of a template that has a device of its node, and of no resource
 // mapping; "" for none.
-func deviceOfNode(template *proxmox.GuestConfig) string {
+func deviceOfNode(template *guestconfig.Config) string {
 	for _, slot := range slices.Sorted(maps.Keys(template.Current)) {
 		value := template.Get(slot)
 		switch {
@@ -88,7 +89,7 @@ func isPassthrough(slot, value string) bool {
 
 // checkCopy says why PVE would not bring one of a template's drives to another node, and
 // to the storage there.
-func checkCopy(template *proxmox.GuestConfig, slot string, found way, storage string, here, there []proxmox.NodeStorage) error {
+func checkCopy(template *guestconfig.Config, slot string, found way, storage string, here, there []proxmox.NodeStorage) error {
 	disk, err := codec.ParseDisk(template.Get(slot))
 	if err != nil {
 		return err
@@ -125,7 +126,7 @@ func storageIn(storages []proxmox.NodeStorage, name string) proxmox.NodeStorage 
 
 // driveStorages are the storages of a template's drives, by slot: those of its disks, its
 // firmware's and its images. A clone of one that has none makes no volumes.
-func driveStorages(template *proxmox.GuestConfig) map[string]string {
+func driveStorages(template *guestconfig.Config) map[string]string {
 	storages := map[string]string{}
 	for slot, value := range template.Current {
 		drive, err := codec.ParseDisk(value)

@@ -17,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -40,10 +41,10 @@ func drivePlaceIn(d settings.Document) drivePlace {
 }
 
 // drivePlaceOf finds a VM's drive, also one that is pending: Proxmox VE allows no second one then.
-func drivePlaceOf(config *proxmox.GuestConfig) drivePlace {
+func drivePlaceOf(config *guestconfig.Config) drivePlace {
 	for _, values := range []map[string]string{config.Current, config.Pending} {
 		for slot, value := range values {
-			if drive, err := codec.ParseDisk(value); proxmox.DiskSlots.Has(slot) && err == nil && drive.IsCloudInit() {
+			if drive, err := codec.ParseDisk(value); guestconfig.DiskSlots.Has(slot) && err == nil && drive.IsCloudInit() {
 				return drivePlace{slot, drive.Storage()}
 			}
 		}
@@ -97,7 +98,7 @@ func (d *vmDraft) checkDriveSlot(device string) {
 }
 
 // readCloudInitDrive reports where the drive is, as far as that is configured.
-func readCloudInitDrive(state settings.Document, config *proxmox.GuestConfig) {
+func readCloudInitDrive(state settings.Document, config *guestconfig.Config) {
 	configured, held := drivePlaceIn(state), drivePlaceOf(config)
 	if !configured.differsFrom(held) {
 		return
@@ -113,13 +114,13 @@ func readCloudInitDrive(state settings.Document, config *proxmox.GuestConfig) {
 
 // removeMisplacedDrive deletes a cloud-init drive that is elsewhere than configured, for the next
 // write to create it again. It holds nothing but what PVE generates from the configuration.
-func (a *vmApply) removeMisplacedDrive(ctx context.Context, config *proxmox.GuestConfig) error {
+func (a *vmApply) removeMisplacedDrive(ctx context.Context, config *guestconfig.Config) error {
 	held := drivePlaceOf(config)
 	if held.slot == "" || !drivePlaceIn(a.Config).differsFrom(held) {
 		return nil
 	}
 	a.movedDrive = held
-	err := a.Configure(ctx, func(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
+	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		if drivePlaceOf(config) != held {
 			return proxmox.ConfigUpdate{}, nil
 		}
@@ -133,7 +134,7 @@ func (a *vmApply) removeMisplacedDrive(ctx context.Context, config *proxmox.Gues
 
 // addCloudInitDrive adds the drive through which PVE passes cloud-init's data,
 // where that is configured and the VM has none.
-func (a *vmApply) addCloudInitDrive(config *proxmox.GuestConfig, values map[string]string) (err error) {
+func (a *vmApply) addCloudInitDrive(config *guestconfig.Config, values map[string]string) (err error) {
 	if settings.IsNull(a.Config.Values[cloudInitGroup.Name]) || drivePlaceOf(config).slot != "" {
 		return nil
 	}
@@ -154,14 +155,14 @@ var imageKey = regexp.MustCompile(`^(ci[a-z]+|sshkeys|nameserver|searchdomain|ip
 
 // outdatesImage reports whether an update changes something of what is in the
 // image of a guest's cloud-init drive: of network devices that is the address.
-func outdatesImage(config *proxmox.GuestConfig, update proxmox.ConfigUpdate) bool {
+func outdatesImage(config *guestconfig.Config, update proxmox.ConfigUpdate) bool {
 	if config.Get(drivePlaceOf(config).slot) == "" {
 		return false // PVE makes one when it adds the drive.
 	}
 	return slices.ContainsFunc(append(slices.Collect(maps.Keys(update.Set)), update.Delete...), func(key string) bool {
 		before, _ := nicMAC{}.Get(config.Wanted(key))
 		after, _ := nicMAC{}.Get(update.Set[key])
-		return imageKey.MatchString(key) || proxmox.NetworkSlots.Has(key) && before != after
+		return imageKey.MatchString(key) || guestconfig.NetworkSlots.Has(key) && before != after
 	})
 }
 

@@ -16,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/textfile"
 )
 
@@ -69,7 +70,7 @@ func (a *vmApply) write(ctx context.Context) error {
 
 // compare says what to change in a guest's configuration, all at once. The marker
 // says "creating" until all else is done.
-func (a *vmApply) compare(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
+func (a *vmApply) compare(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 	w, err := a.wanted(config)
 	if err != nil {
 		return proxmox.ConfigUpdate{}, err
@@ -103,7 +104,7 @@ func (a *vmApply) compare(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, er
 
 // wanted are the values that a guest is to have, beside those that it has: all that is
 // configured, but for its seed.
-func (a *vmApply) wanted(config *proxmox.GuestConfig) (*settings.Writer, error) {
+func (a *vmApply) wanted(config *guestconfig.Config) (*settings.Writer, error) {
 	w, err := a.Writer(config, func(g *settings.Group, slot string, planned map[string]attr.Value) (string, error) {
 		return a.newDevice(config, g, slot, planned)
 	})
@@ -143,7 +144,7 @@ func (a *vmApply) sizes() map[string]attr.Value {
 // are. PVE writes a new size into the value in force alone: one that waits for
 // the next start would bring the size of before back into the configuration, and
 // PVE corrects that no more, as the volume has the new one.
-func (a *vmApply) keepGrowth(config *proxmox.GuestConfig, values map[string]string) error {
+func (a *vmApply) keepGrowth(config *guestconfig.Config, values map[string]string) error {
 	disks := config.Disks()
 	for slot := range settings.Entries(a.Config.Values["disks"]) {
 		disk, err := codec.ParseDisk(values[slot])
@@ -166,7 +167,7 @@ func (a *vmApply) keepGrowth(config *proxmox.GuestConfig, values map[string]stri
 }
 
 // newDevice is the first value of a slot that the guest lacks.
-func (a *vmApply) newDevice(config *proxmox.GuestConfig, g *settings.Group, slot string, planned map[string]attr.Value) (string, error) {
+func (a *vmApply) newDevice(config *guestconfig.Config, g *settings.Group, slot string, planned map[string]attr.Value) (string, error) {
 	switch g.Name {
 	case disksGroup.Name:
 		return a.newDisk(config, slot, planned)
@@ -188,7 +189,7 @@ func newSerial(planned map[string]attr.Value) string {
 }
 
 // newDisk asks for a new volume: PVE takes "storage:size" with the size in GiB.
-func (a *vmApply) newDisk(config *proxmox.GuestConfig, slot string, planned map[string]attr.Value) (string, error) {
+func (a *vmApply) newDisk(config *guestconfig.Config, slot string, planned map[string]attr.Value) (string, error) {
 	if volume := settings.TextOf(planned["attach"]); volume != "" {
 		return volume, checkUnused(config, slot, volume)
 	}
@@ -235,7 +236,7 @@ func (a *vmApply) newNIC(slot string, planned map[string]attr.Value) (string, er
 
 // storage is where new volumes of the guest go: the VM's storage, else the one
 // that its boot disk is on, or is made on.
-func (a *vmApply) storage(config *proxmox.GuestConfig) string {
+func (a *vmApply) storage(config *guestconfig.Config) string {
 	return cmp.Or(a.Plan.Text("storage"), bootStorage(config), a.Defaults.Storage, firstStorage(a.Config))
 }
 
@@ -252,7 +253,7 @@ func firstStorage(config settings.Document) string {
 
 // bootStorage is the storage that a guest's boot disk is on, or the first of
 // its disks if it boots from no volume.
-func bootStorage(config *proxmox.GuestConfig) string {
+func bootStorage(config *guestconfig.Config) string {
 	disks := config.Disks()
 	if boot, ok := config.BootDisk(); ok && disks[boot].Storage() != "" {
 		return disks[boot].Storage()

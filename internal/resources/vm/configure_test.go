@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -33,14 +34,14 @@ func documentOf(t *testing.T, values o) settings.Document {
 }
 
 // configured is a guest's configuration as the gate reads it.
-func configured110(values map[string]string) *proxmox.GuestConfig {
+func configured110(values map[string]string) *guestconfig.Config {
 	current := maps.Clone(values)
 	description, err := codec.JoinDescription(current["description"], codec.Marker{UID: uid, VMID: 110})
 	if err != nil {
 		panic(err)
 	}
 	current["description"] = description
-	return &proxmox.GuestConfig{Node: "pve1", VMID: 110, Current: current}
+	return &guestconfig.Config{Node: "pve1", VMID: 110, Current: current}
 }
 
 func TestUpdateSendsChangedKeysOnly(t *testing.T) {

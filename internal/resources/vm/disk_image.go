@@ -17,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -175,11 +176,11 @@ func (d *vmDraft) refuseAbsent(at path.Path, volid, node string, shared bool) {
 
 // importDisks makes the disks that the guest lacks and that are made from an image, so
 // that they are grown to their size afterwards.
-func (a *vmApply) importDisks(ctx context.Context, config *proxmox.GuestConfig) (*proxmox.GuestConfig, error) {
+func (a *vmApply) importDisks(ctx context.Context, config *guestconfig.Config) (*guestconfig.Config, error) {
 	if len(a.missingImports(config)) == 0 {
 		return config, nil
 	}
-	err := a.Configure(ctx, func(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
+	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		w, err := a.wanted(config)
 		if err != nil {
 			return proxmox.ConfigUpdate{}, err
@@ -196,7 +197,7 @@ func (a *vmApply) importDisks(ctx context.Context, config *proxmox.GuestConfig) 
 	return a.Reach(ctx, "")
 }
 
-func (a *vmApply) missingImports(config *proxmox.GuestConfig) []string {
+func (a *vmApply) missingImports(config *guestconfig.Config) []string {
 	var slots []string
 	for slot, disk := range settings.Entries(a.Plan.Values["disks"]) {
 		if settings.IsKnown(settings.Fields(disk)["import_from"]) && config.Wanted(slot) == "" {

@@ -9,7 +9,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -20,7 +20,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 
 // fillImported fills what a VM is given when it is made, in the first read of one that
 // is imported.
-func fillImported(state settings.Document, config *proxmox.GuestConfig) {
+func fillImported(state settings.Document, config *guestconfig.Config) {
 	importHeld(state, config.VMID)
 	// 0 stands for the template that PVE does not name.
 	state.Values["template"] = types.Int64Value(0)

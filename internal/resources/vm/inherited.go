@@ -8,7 +8,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // effectiveName is the attribute that reports cloud_init as the VM has it, configured or not.
@@ -35,7 +35,7 @@ func (d *vmDraft) planInherited() {
 }
 
 // reportEffective fills the attribute of that name.
-func reportEffective(state settings.Document, config *proxmox.GuestConfig) {
+func reportEffective(state settings.Document, config *guestconfig.Config) {
 	state.Values[effectiveName] = (&settings.Reader{Values: guests.Wanted(config), Purpose: settings.Importing}).Object(effectiveGroup, "", nil)
 }
 

@@ -8,9 +8,9 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // controllerKey is the configuration key of scsi_controller.
@@ -48,7 +48,7 @@ func (a *vmApply) vmSpec(ctx context.Context) (lifecycle.VMSpec, error) {
 	if node == "" {
 		return lifecycle.VMSpec{}, errors.New("a VM without a template needs a node: set node, or the provider's defaults.node")
 	}
-	w, err := a.wanted(&proxmox.GuestConfig{Kind: proxmox.KindVM, Node: node})
+	w, err := a.wanted(&guestconfig.Config{Kind: guestconfig.KindVM, Node: node})
 	if err != nil {
 		return lifecycle.VMSpec{}, err
 	}

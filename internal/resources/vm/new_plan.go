@@ -10,7 +10,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -68,7 +68,7 @@ func (d *vmDraft) trackSystem(ctx context.Context, req resource.ModifyPlanReques
 // says that a blank VM is meant.
 func (d *vmDraft) checkSystem() {
 	named := d.Config.List("boot_order")
-	if slices.ContainsFunc(named, proxmox.NetworkSlots.Has) || len(named) > 0 && !d.replacesSystem {
+	if slices.ContainsFunc(named, guestconfig.NetworkSlots.Has) || len(named) > 0 && !d.replacesSystem {
 		return
 	}
 	for _, name := range []string{"disks", "cdrom", "boot_order"} {

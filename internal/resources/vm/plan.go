@@ -12,7 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/privileges"
-	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // vmDraft is the plan of a VM being made.
@@ -25,7 +25,7 @@ type vmDraft struct {
 	relocates bool
 	// template is the one that a new guest is made from, or what is in its backup; nil where it
 	// is not known.
-	template *proxmox.GuestConfig
+	template *guestconfig.Config
 
 	// replacesSystem is set where a new VM replaces one that was cloned, restored or imported.
 	replacesSystem bool
@@ -33,7 +33,7 @@ type vmDraft struct {
 	reinstalls reinstalls
 	// vm is the VM that is reinstalled and reinstallFrom its template, nil for none. sources are
 	// as in [diskSources]; sourcesKnown is set where they depend on no unknown value.
-	vm, reinstallFrom *proxmox.GuestConfig
+	vm, reinstallFrom *guestconfig.Config
 	sources           map[string]string
 	sourcesKnown      bool
 }

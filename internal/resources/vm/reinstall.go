@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -66,7 +67,7 @@ func (a *vmApply) boot(ctx context.Context, swap lifecycle.Swap) error {
 }
 
 // stage creates the new disks, after it has discarded those of a reinstall that was given up.
-func (a *vmApply) stage(ctx context.Context, config *proxmox.GuestConfig) error {
+func (a *vmApply) stage(ctx context.Context, config *guestconfig.Config) error {
 	fresh := lifecycle.Swap{Stopped: a.State.Text("status") == string(lifecycle.PowerStopped)}
 	if a.reinstalls.wanted {
 		fresh.Source = reinstallSource(a.Plan)
@@ -90,7 +91,7 @@ func (a *vmApply) stage(ctx context.Context, config *proxmox.GuestConfig) error 
 
 // newDisks asks for a volume for each disk that the plan replaces, by slot. It is on the old one's
 // storage and in its format, unless those are configured.
-func (a *vmApply) newDisks(ctx context.Context, config *proxmox.GuestConfig) (map[string]string, error) {
+func (a *vmApply) newDisks(ctx context.Context, config *guestconfig.Config) (map[string]string, error) {
 	template, err := reinstallTemplate(ctx, a.Client, a.Config, a.Plan)
 	if err != nil {
 		return nil, err
@@ -123,7 +124,7 @@ func (a *vmApply) newDisks(ctx context.Context, config *proxmox.GuestConfig) (ma
 // diskSources has the disks that a reinstall replaces, by slot, each with the volume that it is
 // copied from: its image, or the template's disk. "" is an empty disk. known are the slots that
 // the template or the configuration filled; template is nil for none.
-func diskSources(config, plan settings.Document, known []string, vm, template *proxmox.GuestConfig) map[string]string {
+func diskSources(config, plan settings.Document, known []string, vm, template *guestconfig.Config) map[string]string {
 	sources := map[string]string{}
 	for slot, disk := range vm.Disks() {
 		given := settings.Fields(settings.Entries(config.Values["disks"])[slot])
@@ -142,7 +143,7 @@ func diskSources(config, plan settings.Document, known []string, vm, template *p
 
 // templateDisk is the template's volume for a slot of the VM, "" for none. The boot disk is the
 // template's boot disk, whatever slot that is in.
-func templateDisk(vm, template *proxmox.GuestConfig, slot string) string {
+func templateDisk(vm, template *guestconfig.Config, slot string) string {
 	if template == nil {
 		return ""
 	}
@@ -158,7 +159,7 @@ func templateDisk(vm, template *proxmox.GuestConfig, slot string) string {
 
 // reinstallTemplate reads the template that the VM is reinstalled from; nil where it has none, or
 // no longer configures one and has an image instead.
-func reinstallTemplate(ctx context.Context, client *proxmox.Client, config, plan settings.Document) (*proxmox.GuestConfig, error) {
+func reinstallTemplate(ctx context.Context, client *proxmox.Client, config, plan settings.Document) (*guestconfig.Config, error) {
 	if plan.Integer("template") == 0 || settings.IsNull(config.Values["template"]) && len(configuredImages(config)) > 0 {
 		return nil, nil
 	}

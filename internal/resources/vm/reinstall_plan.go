@@ -19,6 +19,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/validators"
@@ -32,7 +33,7 @@ var reinstallGroup = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "keep", Source: settings.Local, Absent: types.SetNull(types.StringType),
-			Form: settings.TextSet{Spelling: settings.BlankList, Validators: []validator.Set{setvalidator.ValueStringsAre(validators.Slot(proxmox.DiskSlots))}},
+			Form: settings.TextSet{Spelling: settings.BlankList, Validators: []validator.Set{setvalidator.ValueStringsAre(validators.Slot(guestconfig.DiskSlots))}},
 			Doc:  "The disks that keep their data, such as `[\"scsi1\"]`.",
 		},
 		{
@@ -203,7 +204,7 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 	vmid := d.State.Integer("vmid")
 	var seen bool
 	var err error
-	if d.vm, seen = d.Client.View.Seen(proxmox.KindVM, d.State.Text("node"), vmid); !seen {
+	if d.vm, seen = d.Client.View.Seen(guestconfig.KindVM, d.State.Text("node"), vmid); !seen {
 		if d.vm, err = d.Client.VMs.Pending(ctx, d.State.Text("node"), vmid); err != nil {
 			explain.AddError(d.Diags, fmt.Sprintf("read VM %d for its reinstall", vmid), err)
 			return false
@@ -260,7 +261,7 @@ func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
 	d.checkNewDisks(ctx, c, reject)
 	// A VM that was rolled back may have snapshots and no parent. Only a plan with a refresh spends a
 	// call on that, and not the one that the apply repeats.
-	if _, refreshed := d.Client.View.Seen(proxmox.KindVM, d.vm.Node, d.vm.VMID); !refreshed && d.vm.Get("parent") == "" {
+	if _, refreshed := d.Client.View.Seen(guestconfig.KindVM, d.vm.Node, d.vm.VMID); !refreshed && d.vm.Get("parent") == "" {
 		return
 	}
 	snapshots, err := c.Client.VMs.Snapshots(ctx, d.vm.Node, d.vm.VMID)

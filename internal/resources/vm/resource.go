@@ -8,7 +8,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -34,7 +34,7 @@ func NewDataSource() datasource.DataSource { return guests.NewDataSource(kind) }
 
 // kind is what tells VMs from containers.
 var kind = &guests.Kind{
-	Kind:           proxmox.KindVM,
+	Kind:           guestconfig.KindVM,
 	NameAttribute:  "name",
 	Birthmark:      birthmark,
 	Table:          table,

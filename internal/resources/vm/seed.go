@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types/basetypes"
 
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/seedconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/validators"
@@ -56,7 +56,7 @@ type seedModel struct {
 func seedAttribute() schema.Attribute {
 	attributes := seedconfig.Form{OfGuest: true, HostName: "Defaults to the VM's name."}.Attributes()
 	attributes["slot"] = schema.StringAttribute{
-		Optional: true, Computed: true, Validators: []validator.String{validators.Slot(proxmox.DiskSlots)},
+		Optional: true, Computed: true, Validators: []validator.String{validators.Slot(guestconfig.DiskSlots)},
 		MarkdownDescription: "The CD-ROM slot for the seed image. Defaults to the slot of the template's cloud-init drive, which it replaces, " +
 			"else the first free one of `ide2`, `ide0`, `ide1` and `ide3`.",
 	}

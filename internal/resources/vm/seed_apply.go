@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/seedconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -31,7 +31,7 @@ type seedWork struct {
 
 // placeSeed uploads the image that is planned, before the guest's configuration
 // names it.
-func (a *vmApply) placeSeed(ctx context.Context, config *proxmox.GuestConfig) error {
+func (a *vmApply) placeSeed(ctx context.Context, config *guestconfig.Config) error {
 	held, _ := seedOf(ctx, a.State.Values["seed"], a.Diags)
 	a.seed.heldSlot = held.Slot.ValueString()
 	wanted, ok := seedOf(ctx, a.Plan.Values["seed"], a.Diags)
@@ -84,7 +84,7 @@ func (a *vmApply) retireSeed(ctx context.Context, fresh seedImage) {
 
 // seedSlot is the drive for a seed that names none. One that is configured in cdrom
 // is that image's.
-func (a *vmApply) seedSlot(config *proxmox.GuestConfig) string {
+func (a *vmApply) seedSlot(config *guestconfig.Config) string {
 	drives, images := config.CDROMs(), settings.Entries(a.Config.Values["cdrom"])
 	for slot, drive := range drives {
 		if _, configured := images[slot]; drive.IsCloudInit() && !configured {
@@ -102,7 +102,7 @@ func (a *vmApply) seedSlot(config *proxmox.GuestConfig) string {
 }
 
 // seedMACs are the addresses of the network devices as they will be.
-func (a *vmApply) seedMACs(config *proxmox.GuestConfig, given seedModel) map[string]string {
+func (a *vmApply) seedMACs(config *guestconfig.Config, given seedModel) map[string]string {
 	macs := map[string]string{}
 	for slot, nic := range config.NICs() {
 		if nic.MAC != nil {

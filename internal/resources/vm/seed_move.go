@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -14,13 +15,13 @@ const restoreTimeout = 20 * time.Second
 
 // reach brings the VM to its pool and node. A seed that was ejected for a migration is put
 // back if that fails.
-func (a *vmApply) reach(ctx context.Context) (*proxmox.GuestConfig, error) {
+func (a *vmApply) reach(ctx context.Context) (*guestconfig.Config, error) {
 	if !a.Moves() {
 		return a.Reach(ctx, a.landing())
 	}
 	ejected, err := a.ejectSeed(ctx)
 	source := a.Guest.Node
-	var config *proxmox.GuestConfig
+	var config *guestconfig.Config
 	if err == nil {
 		config, err = a.Reach(ctx, a.landing())
 	}
@@ -38,10 +39,10 @@ func (a *vmApply) ejectSeed(ctx context.Context) (map[string]string, error) {
 		return nil, nil
 	}
 	ejected := map[string]string{}
-	err := a.Configure(ctx, func(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
+	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		update := proxmox.ConfigUpdate{Set: map[string]string{}}
 		for slot, value := range config.Current {
-			if proxmox.DiskSlots.Has(slot) && a.isOwnSeed(mediumIn(value)) {
+			if guestconfig.DiskSlots.Has(slot) && a.isOwnSeed(mediumIn(value)) {
 				update.Set[slot], ejected[slot] = emptyDrive, value
 			}
 		}
@@ -63,7 +64,7 @@ func (a *vmApply) ejectSeed(ctx context.Context) (map[string]string, error) {
 func (a *vmApply) restoreSeed(ctx context.Context, source string, ejected map[string]string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), restoreTimeout)
 	defer cancel()
-	err := a.Configure(ctx, func(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
+	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		update := proxmox.ConfigUpdate{Set: map[string]string{}}
 		for slot, value := range ejected {
 			if now := config.Wanted(slot); config.Node == source && (now == "" || mediumIn(now) == noMedium) {

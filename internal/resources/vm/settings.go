@@ -13,7 +13,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
@@ -55,7 +55,7 @@ var table = &settings.Group{
 			Name: "boot_order", Key: "boot", Place: bootOrder{settings.Prop{Name: "order"}},
 			Form: settings.TextList{Spelling: settings.SemicolonList, Validators: []validator.List{
 				listvalidator.UniqueValues(),
-				listvalidator.ValueStringsAre(validators.Slot(append(slices.Clone(proxmox.DiskSlots), "net", "usb", "hostpci"))),
+				listvalidator.ValueStringsAre(validators.Slot(append(slices.Clone(guestconfig.DiskSlots), "net", "usb", "hostpci"))),
 			}},
 			Doc: "The slots to boot from, in order, such as `[\"scsi0\", \"net0\"]`.",
 		},

@@ -16,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -30,7 +31,7 @@ var imageForm = regexp.MustCompile(`^(none|[A-Za-z][A-Za-z0-9._-]*:iso/[^/,]+\.(
 // cdromGroup holds configured drives only: a seed's and the template's own are
 // not in it.
 var cdromGroup = &settings.Group{
-	Name: "cdrom", Slots: &settings.Slots{Names: proxmox.DiskSlots, Holds: isDrive}, InDevices: true, Uses: []settings.Use{images},
+	Name: "cdrom", Slots: &settings.Slots{Names: guestconfig.DiskSlots, Holds: isDrive}, InDevices: true, Uses: []settings.Use{images},
 	Doc: "CD-ROM drives, by slot (`ide2`, `sata0`, `scsi2` …). The image can change while the VM runs; adding or removing a drive needs a reboot. " +
 		"A drive configured in the slot of PVE's cloud-init drive replaces that, unless `cloud_init` is set.",
 	Settings: []settings.Setting{{
@@ -121,7 +122,7 @@ func (d *vmDraft) driveAt(slot string) path.Path {
 }
 
 // checkTemplateDrives refuses drives in slots that are disks of the template.
-func (d *vmDraft) checkTemplateDrives(template *proxmox.GuestConfig) {
+func (d *vmDraft) checkTemplateDrives(template *guestconfig.Config) {
 	disks, drives := template.Disks(), template.CDROMs()
 	for _, slot := range d.drives() {
 		if drives[slot].IsCloudInit() {

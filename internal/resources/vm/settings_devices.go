@@ -12,7 +12,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
@@ -108,7 +108,7 @@ var cloudInitGroup = &settings.Group{
 			Doc: "The cloud-init data format. If omitted, PVE decides by `os_type`: `configdrive2` for Windows, else `nocloud`.",
 		},
 		{
-			Name: driveSlotName, Source: settings.Local, Form: settings.Text{Validators: []validator.String{validators.Slot(proxmox.DiskSlots)}},
+			Name: driveSlotName, Source: settings.Local, Form: settings.Text{Validators: []validator.String{validators.Slot(guestconfig.DiskSlots)}},
 			Doc: "The slot of the cloud-init drive, such as `scsi1` for images without IDE drivers. Defaults to the template's, or the first free one of " +
 				"`ide2`, `ide0`, `ide1` and `ide3`. A change needs the VM to be stopped.",
 		},
@@ -167,7 +167,7 @@ var cloudInitGroup = &settings.Group{
 }
 
 // interfaceSlots have the addresses of the network devices.
-var interfaceSlots = &settings.Slots{Names: proxmox.NetworkSlots, Key: "ipconfig", MayBeEmpty: true}
+var interfaceSlots = &settings.Slots{Names: guestconfig.NetworkSlots, Key: "ipconfig", MayBeEmpty: true}
 
 func snippetSetting(name, doc string) settings.Setting {
 	return settings.Setting{

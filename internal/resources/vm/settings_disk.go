@@ -10,15 +10,15 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // diskSource is a volume that PVE copies to a disk.
 var diskSource = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]*:(import/[^,]+\.(qcow2|raw|vmdk)|((\d+/)?base-\d+-[^,/]+/)?(\d+/)?(vm|base)-\d+-[^,/]+)$`)
 
 var disksGroup = &settings.Group{
-	Name: "disks", Slots: &settings.Slots{Names: proxmox.DiskSlots, Holds: isDisk}, Live: settings.HotplugDisk, InDevices: true, Volume: isDisk,
+	Name: "disks", Slots: &settings.Slots{Names: guestconfig.DiskSlots, Holds: isDisk}, Live: settings.HotplugDisk, InDevices: true, Volume: isDisk,
 	Doc: "The disks, by slot (`scsi0`, `virtio0`, `sata0`, `ide0` …). " +
 		"A slot that the template has configures that disk and grows it to `size_gib`; any other slot adds a disk, empty or imported from an image. " +
 		"Slots that are not listed are left unchanged.",

@@ -16,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -143,7 +144,7 @@ func (a *vmApply) finishTemplate(ctx context.Context) error {
 	if err := lifecycle.MakeTemplate(ctx, a.Client, a.Guest, a.Spend(), a.Progress(ctx)); err != nil {
 		return err
 	}
-	compare := func(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
+	compare := func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		w, err := a.wanted(config)
 		if err != nil {
 			return proxmox.ConfigUpdate{}, err

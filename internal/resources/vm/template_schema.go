@@ -12,7 +12,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/computed"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
@@ -37,7 +37,7 @@ func unfilled(g *settings.Group) *settings.Group {
 
 // templateKind is that of VMs, with fewer settings.
 var templateKind = &guests.Kind{
-	Kind: proxmox.KindVM, NameAttribute: "name", Birthmark: birthmark, Table: templateTable, Network: networkGroup, MAC: nicMAC{}.Get, Content: "images",
+	Kind: guestconfig.KindVM, NameAttribute: "name", Birthmark: birthmark, Table: templateTable, Network: networkGroup, MAC: nicMAC{}.Get, Content: "images",
 }
 
 // Schema describes the resource.

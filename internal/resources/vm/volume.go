@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // volume is a device that is configured and has a volume: a disk, the EFI
@@ -50,7 +51,7 @@ var volumeGroups = []*settings.Group{efiGroup, tpmGroup}
 type move struct{ slot, storage, format string }
 
 // moves finds the volumes that are elsewhere than configured.
-func (a *vmApply) moves(config *proxmox.GuestConfig) []move {
+func (a *vmApply) moves(config *guestconfig.Config) []move {
 	real := guests.Wanted(config)
 	var moves []move
 	for _, v := range a.volumes() {
@@ -73,7 +74,7 @@ func (a *vmApply) moves(config *proxmox.GuestConfig) []move {
 }
 
 // moveVolumes brings volumes to the storages that are configured.
-func (a *vmApply) moveVolumes(ctx context.Context, config *proxmox.GuestConfig) error {
+func (a *vmApply) moveVolumes(ctx context.Context, config *guestconfig.Config) error {
 	for _, m := range a.moves(config) {
 		if err := a.Move(ctx, m.slot, m.storage, m.format); err != nil {
 			return err
@@ -83,7 +84,7 @@ func (a *vmApply) moveVolumes(ctx context.Context, config *proxmox.GuestConfig) 
 }
 
 // newVolume asks for the volume of a device whose size is PVE's.
-func (a *vmApply) newVolume(config *proxmox.GuestConfig, slot string, planned map[string]attr.Value) (string, error) {
+func (a *vmApply) newVolume(config *guestconfig.Config, slot string, planned map[string]attr.Value) (string, error) {
 	storage := settings.TextOf(planned["storage"])
 	if storage == "" {
 		storage = a.storage(config)
@@ -116,7 +117,7 @@ func (a *vmApply) destroyedSlots() []string {
 // takes its protection off.
 func (a *vmApply) destroyVolumes(ctx context.Context) error {
 	if a.liftsProtection() {
-		if _, err := lifecycle.Configure(ctx, a.Client, a.Guest, a.Spend(), func(config *proxmox.GuestConfig) (proxmox.ConfigUpdate, error) {
+		if _, err := lifecycle.Configure(ctx, a.Client, a.Guest, a.Spend(), func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 			update := proxmox.ConfigUpdate{}
 			if config.Wanted("protection") != "" {
 				update.Delete = []string{"protection"}
@@ -130,7 +131,7 @@ func (a *vmApply) destroyVolumes(ctx context.Context) error {
 	if len(slots) == 0 {
 		return nil
 	}
-	return lifecycle.DeleteVolumes(ctx, a.Client, a.Guest, a.Spend(), func(config *proxmox.GuestConfig) []string {
+	return lifecycle.DeleteVolumes(ctx, a.Client, a.Guest, a.Spend(), func(config *guestconfig.Config) []string {
 		return slices.DeleteFunc(slices.Clone(slots), func(slot string) bool { return config.Get(slot) == "" })
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -57,7 +58,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 
 // findImported finds a volume, and refuses one whose VM is no holder and cannot become one.
 func findImported(ctx context.Context, client *proxmox.Client, volid string, adopts bool) (lifecycle.HeldVolume, error) {
-	owner := proxmox.Guest{Kind: proxmox.KindVM, VMID: codec.VolumeOwner(volid)}
+	owner := proxmox.Guest{Kind: guestconfig.KindVM, VMID: codec.VolumeOwner(volid)}
 	if err := client.Gate.CheckRange(owner); err != nil {
 		return lifecycle.HeldVolume{}, err
 	}
@@ -69,7 +70,7 @@ func findImported(ctx context.Context, client *proxmox.Client, volid string, ado
 	if config == nil {
 		return lifecycle.HeldVolume{}, client.Gate.Refusal(owner, s)
 	}
-	who := proxmox.NameGuest(proxmox.KindVM, config.VMID, config.Name(), config.Node)
+	who := proxmox.NameGuest(guestconfig.KindVM, config.VMID, config.Name(), config.Node)
 	v, found := lifecycle.FindVolume(config, volid, "")
 	switch {
 	case !found:

@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/lifecycle"
-	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/listing"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
@@ -49,7 +49,7 @@ func (r *Resource) List(ctx context.Context, req list.ListRequest, stream *list.
 	listing.Search{
 		Kind: r, Doing: "list volumes", Timeout: r.Data.Timeouts.Read,
 		Candidates: func(ctx context.Context) ([]listing.Candidate, error) {
-			looks, err := listing.Looks(ctx, client, r.Data.VMIDRange, listing.Filter{Node: f.Node}, proxmox.KindVM)
+			looks, err := listing.Looks(ctx, client, r.Data.VMIDRange, listing.Filter{Node: f.Node}, guestconfig.KindVM)
 			var candidates []listing.Candidate
 			for guest, err := range listing.Read(ctx, looks) {
 				if err != nil {

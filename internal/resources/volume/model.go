@@ -14,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -49,7 +50,7 @@ type birth struct {
 func (m *model) holder(ctx context.Context, private tfbase.PrivateReader, diags *diag.Diagnostics) proxmox.Guest {
 	born, _ := tfbase.GetPrivate[birth](ctx, private, privateBirth, diags)
 	return proxmox.Guest{
-		Kind: proxmox.KindVM, VMID: int(m.HolderVMID.ValueInt64()), Node: m.Node.ValueString(), UID: m.UID.ValueString(),
+		Kind: guestconfig.KindVM, VMID: int(m.HolderVMID.ValueInt64()), Node: m.Node.ValueString(), UID: m.UID.ValueString(),
 		SMBIOSUUID: born.SMBIOSUUID, CTime: born.CTime,
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -207,7 +208,7 @@ func TestAddError(t *testing.T) {
 		},
 		"a protected guest": {lifecycle.ErrProtected, []string{"protected"}, []string{"Nothing was stopped", "protection = false"}},
 		"a container whose lock nobody lifts": {
-			&lifecycle.AbandonedError{Kind: proxmox.KindContainer, VMID: 20007, Node: "pve1", Err: errors.New("it is locked")},
+			&lifecycle.AbandonedError{Kind: guestconfig.KindContainer, VMID: 20007, Node: "pve1", Err: errors.New("it is locked")},
 			[]string{"stale lock"},
 			[]string{"pct unlock 20007", "pct destroy 20007"},
 		},

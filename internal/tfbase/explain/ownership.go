@@ -7,6 +7,7 @@ import (
 
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // ownership explains why a guest is left alone.
@@ -106,8 +107,8 @@ func boundary(err error) (explanation, bool) {
 }
 
 // toolOf is the command for guests of a kind on their node.
-func toolOf(kind proxmox.Kind) string {
-	if kind == proxmox.KindContainer {
+func toolOf(kind guestconfig.Kind) string {
+	if kind == guestconfig.KindContainer {
 		return "pct"
 	}
 	return "qm"

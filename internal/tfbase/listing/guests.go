@@ -20,6 +20,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
@@ -58,7 +59,7 @@ func FilterAttributes() map[string]schema.Attribute {
 // Guest is a guest of ours that was found.
 type Guest struct {
 	VMID   int
-	Kind   proxmox.Kind
+	Kind   guestconfig.Kind
 	Node   string
 	Name   string
 	Marker codec.Marker
@@ -78,7 +79,7 @@ func (g Guest) String() string {
 }
 
 // Guests lists the guests of a kind that are ours: the list resource of a guest.
-func Guests(ctx context.Context, req list.ListRequest, stream *list.ListResultsStream, base *tfbase.ResourceBase, kind proxmox.Kind, importer Importer) {
+func Guests(ctx context.Context, req list.ListRequest, stream *list.ListResultsStream, base *tfbase.ResourceBase, kind guestconfig.Kind, importer Importer) {
 	var filter guestFilter
 	client := Open(ctx, req, stream, base, &filter, base.Data.RequireVMIDRange)
 	if client == nil {
@@ -111,13 +112,13 @@ type Look func(ctx context.Context) (guest Guest, ours bool, err error)
 
 // Looks are one for each guest of some kinds in the range that the filter lets
 // pass, by rising id. Templates are none.
-func Looks(ctx context.Context, client *proxmox.Client, bounds proxmox.VMIDRange, filter Filter, kinds ...proxmox.Kind) ([]Look, error) {
+func Looks(ctx context.Context, client *proxmox.Client, bounds proxmox.VMIDRange, filter Filter, kinds ...guestconfig.Kind) ([]Look, error) {
 	guests, err := client.View.Guests(ctx)
 	if err != nil {
 		return nil, err
 	}
 	guests = slices.DeleteFunc(slices.Clone(guests), func(r proxmox.Resource) bool {
-		return !slices.Contains(kinds, proxmox.Kind(r.Type)) || !bounds.Contains(r.VMID) || !filter.wants(r)
+		return !slices.Contains(kinds, guestconfig.Kind(r.Type)) || !bounds.Contains(r.VMID) || !filter.wants(r)
 	})
 	slices.SortFunc(guests, func(a, b proxmox.Resource) int { return a.VMID - b.VMID })
 	var looks []Look
@@ -151,7 +152,7 @@ func Candidates(looks []Look, item func(context.Context, Guest) (*Item, error)) 
 }
 
 func look(ctx context.Context, client *proxmox.Client, r proxmox.Resource) (Guest, bool, error) {
-	guest := Guest{VMID: r.VMID, Kind: proxmox.Kind(r.Type), Node: r.Node, Name: r.Name}
+	guest := Guest{VMID: r.VMID, Kind: guestconfig.Kind(r.Type), Node: r.Node, Name: r.Name}
 	config, err := client.Pending(ctx, guest.Kind, r.Node, r.VMID)
 	if apierrors.IsNotFound(err) {
 		return guest, false, nil
@@ -199,7 +200,7 @@ type Unread struct {
 
 // UIDs are the uids of the guests of a kind in the range that carry a marker, and
 // those guests whose nodes do not answer.
-func UIDs(ctx context.Context, client *proxmox.Client, bounds proxmox.VMIDRange, kind proxmox.Kind) (uids map[string]bool, unread []Unread, err error) {
+func UIDs(ctx context.Context, client *proxmox.Client, bounds proxmox.VMIDRange, kind guestconfig.Kind) (uids map[string]bool, unread []Unread, err error) {
 	looks, err := Looks(ctx, client, bounds, Filter{}, kind)
 	if err != nil {
 		return nil, nil, err

@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework-validators/int64validator"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
-	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/textfile"
 )
 
@@ -64,7 +64,7 @@ func Tag() validator.String {
 }
 
 // Slot accepts the slots that PVE has for devices of a kind.
-func Slot(slots proxmox.Slots) validator.String {
+func Slot(slots guestconfig.Slots) validator.String {
 	return matching("a slot: "+slots.String(), slots.Takes)
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
@@ -37,11 +37,11 @@ func TestValidators(t *testing.T) {
 		"StorageName": {validators.StorageName(), []string{"local", "local-lvm", "my_store.1"}, []string{"", "1x", "a", "a/b"}},
 		"PoolName":    {validators.PoolName(), []string{"terraform", "a/b/c"}, []string{"", "a/", "a//b", "a/b/c/d"}},
 		"Slot of a disk": {
-			validators.Slot(proxmox.DiskSlots),
+			validators.Slot(guestconfig.DiskSlots),
 			[]string{"scsi0", "scsi30", "virtio0", "virtio15", "sata5", "ide3"},
 			[]string{"scsi31", "scsi", "scsi01", "virtio16", "sata6", "ide4", "net0", "scsi0 "},
 		},
-		"Slot of a network device": {validators.Slot(proxmox.NetworkSlots), []string{"net0", "net31"}, []string{"net32", "net", "net00"}},
+		"Slot of a network device": {validators.Slot(guestconfig.NetworkSlots), []string{"net0", "net31"}, []string{"net32", "net", "net00"}},
 		"MAC": {
 			validators.MAC(),
 			[]string{"BC:24:11:00:00:01", "bc:24:11:00:00:0f"},

@@ -1,4 +1,4 @@
-package proxmox
+package guestconfig
 
 import "testing"
 

@@ -1,11 +1,9 @@
-package proxmox
+package codec
 
 import (
 	"encoding/json"
 	"maps"
 	"slices"
-
-	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
 // DiskFormats are the disk formats that a storage supports, sorted; none where it does not
@@ -19,11 +17,11 @@ func (f *DiskFormats) UnmarshalJSON(data []byte) error {
 	if err := json.Unmarshal(data, &pair); err != nil || len(pair) == 0 {
 		return err
 	}
-	var supported map[string]codec.Bool
+	var supported map[string]Bool
 	if err := json.Unmarshal(pair[0], &supported); err != nil {
 		return err
 	}
-	maps.DeleteFunc(supported, func(_ string, is codec.Bool) bool { return !bool(is) })
+	maps.DeleteFunc(supported, func(_ string, is Bool) bool { return !bool(is) })
 	*f = slices.Sorted(maps.Keys(supported))
 	return nil
 }

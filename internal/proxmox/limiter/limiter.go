@@ -1,4 +1,6 @@
-package proxmox
+// Package limiter limits how many heavy tasks, such as clones, run at once on a node or a
+// storage.
+package limiter
 
 import (
 	"context"
@@ -9,12 +11,12 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
-// limiter bounds the heavy tasks that run at once on each node and on each storage.
+// Limiter bounds the heavy tasks that run at once on each node and on each storage.
 //
 // A configured number holds. Without one any number may run, until a task fails because
 // PVE had too much to do: then half of those that ran, and one more whenever some have
 // succeeded.
-type limiter struct {
+type Limiter struct {
 	perNode, perStorage int
 
 	mu       sync.Mutex
@@ -42,8 +44,9 @@ type place struct {
 // bears no more, one in so many fails, and is tried again.
 const successesToRise = 10
 
-func newLimiter(l Limits) *limiter {
-	return &limiter{
+// New returns a limiter with no task running.
+func New(l Limits) *Limiter {
+	return &Limiter{
 		perNode: l.TasksPerNode, perStorage: l.TasksPerStorage,
 		nodes: map[string]*place{}, storages: map[string]*place{}, ended: make(chan struct{}),
 	}
@@ -55,16 +58,10 @@ type Site struct {
 	Storages []string
 }
 
-// Heavy does a heavy task, such as the making of a guest, as soon as there is room for it
-// where it works.
-func (c *Client) Heavy(ctx context.Context, at Site, task func(context.Context) error) error {
-	return c.limits.run(ctx, at, task)
-}
-
-// run does a heavy task as soon as there is room for it. That is one attempt, from the
+// Run does a heavy task as soon as there is room for it. That is one attempt, from the
 // gate's read to the task's end: no permission becomes stale in the queue, and whoever
 // tries again lets others go first.
-func (l *limiter) run(ctx context.Context, at Site, task func(context.Context) error) error {
+func (l *Limiter) Run(ctx context.Context, at Site, task func(context.Context) error) error {
 	places := l.placesOf(at)
 	number, err := l.enter(ctx, places)
 	if err != nil {
@@ -75,7 +72,7 @@ func (l *limiter) run(ctx context.Context, at Site, task func(context.Context) e
 	return err
 }
 
-func (l *limiter) placesOf(at Site) []*place {
+func (l *Limiter) placesOf(at Site) []*place {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var places []*place
@@ -99,7 +96,7 @@ func (l *limiter) placesOf(at Site) []*place {
 
 // enter waits until there is room in all places, and takes it in all of them at once:
 // nobody keeps one from others while waiting for another.
-func (l *limiter) enter(ctx context.Context, places []*place) (number int, err error) {
+func (l *Limiter) enter(ctx context.Context, places []*place) (number int, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for slices.ContainsFunc(places, (*place).isFull) {
@@ -121,7 +118,7 @@ func (l *limiter) enter(ctx context.Context, places []*place) (number int, err e
 	return l.begun, nil
 }
 
-func (l *limiter) leave(places []*place, number int, err error) {
+func (l *Limiter) leave(places []*place, number int, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, p := range places {
@@ -154,4 +151,15 @@ func (p *place) rise() {
 	if p.most != 0 && p.successes >= successesToRise {
 		p.most, p.successes = p.most+1, 0
 	}
+}
+
+// Limits bounds concurrency.
+type Limits struct {
+	// Requests is the number of HTTP requests in flight (16 if it is zero).
+	Requests int
+	// TasksPerNode is the number of heavy tasks that run on one node. If it is zero,
+	// there are as many as are asked for, and fewer once PVE shows that it cannot.
+	TasksPerNode int
+	// TasksPerStorage is the same for those that use one storage.
+	TasksPerStorage int
 }

@@ -1,4 +1,6 @@
-package proxmox
+// Package guestconfig reads a guest's configuration: its kind, the slots of its devices, and
+// its disks, network interfaces and marker. It makes no API call and grants no permission.
+package guestconfig
 
 import (
 	"maps"
@@ -9,9 +11,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// GuestConfig is the configuration of a guest, whatever its kind. Numbers are
+// Config is the configuration of a guest, whatever its kind. Numbers are
 // text, as in PVE's own file.
-type GuestConfig struct {
+type Config struct {
 	Kind Kind
 	Node string
 	VMID int
@@ -26,11 +28,13 @@ type GuestConfig struct {
 	Digest string
 }
 
-func newGuestConfig(kind Kind, node string, vmid int) *GuestConfig {
-	return &GuestConfig{Kind: kind, Node: node, VMID: vmid, Current: map[string]string{}, Pending: map[string]string{}}
+// New returns the empty configuration of a guest.
+func New(kind Kind, node string, vmid int) *Config {
+	return &Config{Kind: kind, Node: node, VMID: vmid, Current: map[string]string{}, Pending: map[string]string{}}
 }
 
-func (c *GuestConfig) set(key, value string) {
+// Set stores the current value of a key.
+func (c *Config) Set(key, value string) {
 	if key == "digest" {
 		c.Digest = value
 		return
@@ -39,10 +43,10 @@ func (c *GuestConfig) set(key, value string) {
 }
 
 // Get is the value of a key in force, "" when it is not set.
-func (c *GuestConfig) Get(key string) string { return c.Current[key] }
+func (c *Config) Get(key string) string { return c.Current[key] }
 
 // Wanted is the value of a key once pending changes are in force.
-func (c *GuestConfig) Wanted(key string) string {
+func (c *Config) Wanted(key string) string {
 	if value, ok := c.Pending[key]; ok {
 		return value
 	}
@@ -54,15 +58,15 @@ func (c *GuestConfig) Wanted(key string) string {
 
 // Disks are the disks by slot ("scsi0"), without CD-ROMs, unused volumes and the
 // machine's own state.
-func (c *GuestConfig) Disks() map[string]codec.Disk {
+func (c *Config) Disks() map[string]codec.Disk {
 	return c.drives(DiskSlots, func(d codec.Disk) bool { return !d.IsCDROM() })
 }
 
 // CDROMs are the CD-ROM drives by slot, the cloud-init drive included.
-func (c *GuestConfig) CDROMs() map[string]codec.Disk { return c.drives(DiskSlots, codec.Disk.IsCDROM) }
+func (c *Config) CDROMs() map[string]codec.Disk { return c.drives(DiskSlots, codec.Disk.IsCDROM) }
 
 // Mounts are a container's root volume and mount points, by slot ("rootfs", "mp0").
-func (c *GuestConfig) Mounts() map[string]codec.Mount {
+func (c *Config) Mounts() map[string]codec.Mount {
 	found := map[string]codec.Mount{}
 	for key, value := range c.Current {
 		if IsMount(key) {
@@ -77,7 +81,7 @@ func IsMount(key string) bool { return key == "rootfs" || MountSlots.Has(key) }
 
 // SizeOf is the size of the volume in a slot, nil where PVE does not say; ok tells
 // whether there is one.
-func (c *GuestConfig) SizeOf(slot string) (size *codec.Size, ok bool) {
+func (c *Config) SizeOf(slot string) (size *codec.Size, ok bool) {
 	if mount, ok := c.Mounts()[slot]; ok {
 		return mount.Size, true
 	}
@@ -86,11 +90,11 @@ func (c *GuestConfig) SizeOf(slot string) (size *codec.Size, ok bool) {
 }
 
 // Unused are the volumes that are attached nowhere, by "unusedN".
-func (c *GuestConfig) Unused() map[string]codec.Disk { return c.drives(UnusedSlots, anyDisk) }
+func (c *Config) Unused() map[string]codec.Disk { return c.drives(UnusedSlots, anyDisk) }
 
 func anyDisk(codec.Disk) bool { return true }
 
-func (c *GuestConfig) drives(slots Slots, wanted func(codec.Disk) bool) map[string]codec.Disk {
+func (c *Config) drives(slots Slots, wanted func(codec.Disk) bool) map[string]codec.Disk {
 	found := map[string]codec.Disk{}
 	for key, value := range c.Current {
 		if !slots.Has(key) {
@@ -110,7 +114,7 @@ func (c *GuestConfig) drives(slots Slots, wanted func(codec.Disk) bool) map[stri
 }
 
 // NICs are the network devices by slot ("net0").
-func (c *GuestConfig) NICs() map[string]codec.NIC {
+func (c *Config) NICs() map[string]codec.NIC {
 	found := map[string]codec.NIC{}
 	for key, value := range c.Current {
 		if !NetworkSlots.Has(key) {
@@ -126,15 +130,15 @@ func (c *GuestConfig) NICs() map[string]codec.NIC {
 }
 
 // Description is the description as PVE has it, marker and all.
-func (c *GuestConfig) Description() string { return c.Current["description"] }
+func (c *Config) Description() string { return c.Current["description"] }
 
 // Marker is the guest's own marker, if it carries one.
-func (c *GuestConfig) Marker() (codec.Marker, bool) {
+func (c *Config) Marker() (codec.Marker, bool) {
 	return codec.ParseMarker(c.Description(), c.VMID)
 }
 
 // Name is the guest's name: a container's is its host name.
-func (c *GuestConfig) Name() string {
+func (c *Config) Name() string {
 	if c.Kind == KindContainer {
 		return c.Current["hostname"]
 	}
@@ -142,16 +146,16 @@ func (c *GuestConfig) Name() string {
 }
 
 // Lock is the operation that holds the guest ("clone", "backup"), "" for none.
-func (c *GuestConfig) Lock() string { return c.Current["lock"] }
+func (c *Config) Lock() string { return c.Current["lock"] }
 
 // IsBlank reports whether a VM has nothing but some memory. PVE writes such a configuration,
 // without a lock, while it restores a backup, and leaves it behind where that fails.
-func (c *GuestConfig) IsBlank() bool {
+func (c *Config) IsBlank() bool {
 	return c.Kind == KindVM && (len(c.Current) == 0 || len(c.Current) == 1 && c.Get("memory") == "128")
 }
 
 // Template reports whether it is a template.
-func (c *GuestConfig) Template() bool {
+func (c *Config) Template() bool {
 	template, _ := codec.ParseBool(c.Current["template"])
 	return template
 }
@@ -159,7 +163,7 @@ func (c *GuestConfig) Template() bool {
 // BootDisk is the slot of the first disk in the boot order, never a CD-ROM or a
 // network device. Where neither "boot" nor the old "bootdisk" names one, a disk
 // that is the only one is meant.
-func (c *GuestConfig) BootDisk() (slot string, ok bool) {
+func (c *Config) BootDisk() (slot string, ok bool) {
 	disks := c.Disks()
 	for _, slot := range c.bootOrder() {
 		if _, ok := disks[slot]; ok {
@@ -179,7 +183,7 @@ func (c *GuestConfig) BootDisk() (slot string, ok bool) {
 
 // bootOrder are the devices of "boot: order=scsi0;ide2;net0". The old form,
 // letters such as "cdn", names none.
-func (c *GuestConfig) bootOrder() []string {
+func (c *Config) bootOrder() []string {
 	props, err := codec.ParseProps(c.Current["boot"])
 	if err != nil {
 		return nil
@@ -189,14 +193,14 @@ func (c *GuestConfig) bootOrder() []string {
 }
 
 // SMBIOSUUID is the machine's UUID, "" when there is none.
-func (c *GuestConfig) SMBIOSUUID() string {
+func (c *Config) SMBIOSUUID() string {
 	return property(c.Current["smbios1"], "uuid")
 }
 
 // MACs are the addresses of a container's network interfaces by slot, "" of a VM
 // and where there are none. PVE makes them up, and a clone gets others, so that
 // they tell containers apart.
-func (c *GuestConfig) MACs() string {
+func (c *Config) MACs() string {
 	if c.Kind != KindContainer {
 		return ""
 	}
@@ -215,7 +219,7 @@ func (c *GuestConfig) MACs() string {
 
 // CTime is when PVE made the guest, seconds since 1970; 0 when it does not say.
 // A clone keeps the time of its template.
-func (c *GuestConfig) CTime() int64 {
+func (c *Config) CTime() int64 {
 	ctime, _ := strconv.ParseInt(property(c.Current["meta"], "ctime"), 10, 64)
 	return ctime
 }
@@ -232,7 +236,7 @@ func property(value, name string) string {
 
 // PendingKeys are the keys that wait for the next start, sorted. A container's volume whose
 // size= alone is corrected is not among them: that only records what the volume has already.
-func (c *GuestConfig) PendingKeys() []string {
+func (c *Config) PendingKeys() []string {
 	sizeless := func(line string) []string {
 		return slices.DeleteFunc(strings.Split(line, ","), func(property string) bool { return strings.HasPrefix(property, "size=") })
 	}
@@ -244,4 +248,70 @@ func (c *GuestConfig) PendingKeys() []string {
 	}
 	slices.Sort(keys)
 	return slices.Compact(keys)
+}
+
+// UnfilteredNICs are the slots of the network devices whose firewall flag is off,
+// sorted: no rule concerns what passes them.
+func (c *Config) UnfilteredNICs() []string {
+	var slots []string
+	for slot, value := range c.Current {
+		if !NetworkSlots.Has(slot) {
+			continue
+		}
+		props, err := codec.ParseProps(value)
+		if err != nil {
+			continue
+		}
+		flag, _ := props.Get("firewall")
+		if on, _ := codec.ParseBool(flag); !on {
+			slots = append(slots, slot)
+		}
+	}
+	slices.Sort(slots)
+	return slots
+}
+
+// Volumes are the ids of the storage volumes in force, by slot: disks, EFI disk, TPM state, root
+// volume, mount points and unused volumes. CD-ROM drives, bind mounts and devices are left out.
+func (c *Config) Volumes() map[string]string {
+	volumes := map[string]string{}
+	for slot, value := range c.Current {
+		if volid := codec.VolumeIn(value); volid != "" && (VolumeSlots.Has(slot) || IsMount(slot) || UnusedSlots.Has(slot)) {
+			volumes[slot] = volid
+		}
+	}
+	for slot := range c.CDROMs() {
+		delete(volumes, slot)
+	}
+	return volumes
+}
+
+// ForeignSlots are the slots whose volume has another guest's VMID in its name, sorted.
+func (c *Config) ForeignSlots() []string {
+	volumes := c.Volumes()
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(volumes)), func(slot string) bool { return !codec.IsForeign(volumes[slot], c.VMID) })
+}
+
+// SlotOf is the drive that holds a volume, in force or pending; "" for none.
+func (c *Config) SlotOf(volid string) string {
+	for _, values := range []map[string]string{c.Current, c.Pending} {
+		if slots := SlotsOf(values, volid); len(slots) > 0 {
+			return slots[0]
+		}
+	}
+	return ""
+}
+
+// SlotsOf are the drives among some values that hold a volume, sorted.
+func SlotsOf(values map[string]string, volid string) []string {
+	var slots []string
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		if !DiskSlots.Has(key) {
+			continue
+		}
+		if volume, _, _ := strings.Cut(values[key], ","); volume == volid || volume == "file="+volid {
+			slots = append(slots, key)
+		}
+	}
+	return slots
 }

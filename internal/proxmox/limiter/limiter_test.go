@@ -1,4 +1,4 @@
-package proxmox
+package limiter
 
 import (
 	"context"
@@ -6,10 +6,8 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
@@ -21,13 +19,13 @@ var (
 
 // crowd asks for twenty tasks at the same time, and tells how many of them run before
 // any has ended. These end with err; the others do not wait for their turn.
-func crowd(t *testing.T, l *limiter, at Site, err error) (atOnce int) {
+func crowd(t *testing.T, l *Limiter, at Site, err error) (atOnce int) {
 	t.Helper()
 	began, end := make(chan struct{}, 20), make(chan struct{})
 	waiting, giveUp := context.WithCancel(t.Context())
 	for range cap(began) {
 		go func() {
-			_ = l.run(waiting, at, func(context.Context) error {
+			_ = l.Run(waiting, at, func(context.Context) error {
 				began <- struct{}{}
 				<-end
 				return err
@@ -43,10 +41,10 @@ func crowd(t *testing.T, l *limiter, at Site, err error) (atOnce int) {
 }
 
 // succeed does tasks one after the other.
-func succeed(t *testing.T, l *limiter, at Site, times int) {
+func succeed(t *testing.T, l *Limiter, at Site, times int) {
 	t.Helper()
 	for range times {
-		pvetest.NoError(t, l.run(t.Context(), at, func(context.Context) error { return nil }))
+		pvetest.NoError(t, l.Run(t.Context(), at, func(context.Context) error { return nil }))
 	}
 }
 
@@ -56,7 +54,7 @@ func TestLimiterHalvesAndRecovers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				l := newLimiter(Limits{})
+				l := New(Limits{})
 				var got []int
 				for range 7 {
 					got = append(got, crowd(t, l, nfs, overload))
@@ -83,8 +81,8 @@ func TestLimiterHalvesAndRecovers(t *testing.T) {
 func TestLimiterLearnsOfEachPlace(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		l := newLimiter(Limits{})
-		if err := l.run(t.Context(), nfs, func(context.Context) error { return errLockTimeout }); !errors.Is(err, errLockTimeout) {
+		l := New(Limits{})
+		if err := l.Run(t.Context(), nfs, func(context.Context) error { return errLockTimeout }); !errors.Is(err, errLockTimeout) {
 			t.Errorf("the task's error became %v", err)
 		}
 		for _, test := range []struct {
@@ -108,7 +106,7 @@ func TestLimiterLearnsOfEachPlace(t *testing.T) {
 func TestLimiterKeepsToWhatIsConfigured(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		l := newLimiter(Limits{TasksPerNode: 6, TasksPerStorage: 4})
+		l := New(Limits{TasksPerNode: 6, TasksPerStorage: 4})
 		for _, err := range []error{errLockTimeout, errNoWorker, nil, nil} {
 			if got := crowd(t, l, Site{Node: "pve1"}, err); got != 6 {
 				t.Errorf("%d tasks at once on a node, want 6", got)
@@ -126,11 +124,11 @@ func TestLimiterKeepsToWhatIsConfigured(t *testing.T) {
 func TestLimiterKeepsNoPlaceInTheQueue(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		l := newLimiter(Limits{TasksPerNode: 2, TasksPerStorage: 1})
+		l := New(Limits{TasksPerNode: 2, TasksPerStorage: 1})
 		ctx, cancel := context.WithCancel(t.Context())
 		var waited error
-		pvetest.NoError(t, l.run(t.Context(), nfs, func(context.Context) error {
-			go func() { waited = l.run(ctx, nfs, func(context.Context) error { return nil }) }()
+		pvetest.NoError(t, l.Run(t.Context(), nfs, func(context.Context) error {
+			go func() { waited = l.Run(ctx, nfs, func(context.Context) error { return nil }) }()
 			synctest.Wait()
 			succeed(t, l, Site{Node: "pve1"}, 1) //nolint:contextcheck // A task beside this one, not in it.
 			cancel()
@@ -142,30 +140,4 @@ func TestLimiterKeepsNoPlaceInTheQueue(t *testing.T) {
 		}
 		succeed(t, l, nfs, 1)
 	})
-}
-
-// TestPermissionOfTheQueue: a heavy task that had to wait uses no permission of before,
-// whatever the digest says.
-func TestPermissionOfTheQueue(t *testing.T) {
-	t.Parallel()
-	upid := pvetest.UPIDOf("qmmove", "10000")
-	ours := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{UID: pvetest.UIDA, VMID: 10000}, "scsi0", "local:10000/vm-10000-disk-0.qcow2,size=4G"))
-	moved := pvetest.Steps(pvetest.On("POST /nodes/pve1/qemu/10000/move_disk").Data(upid), pvetest.TaskSteps(upid, "OK"))
-	for waited, list := range map[time.Duration][]pvetest.Step{
-		permitLife:     pvetest.Steps(ours, moved),
-		2 * permitLife: pvetest.Steps(ours, ours, moved),
-	} {
-		c := script(t, list...)
-		own, err := c.Gate.Own(t.Context(), ourGuest())
-		pvetest.NoError(t, err)
-		pvetest.NoError(t, c.Clock.Sleep(t.Context(), waited))
-		_, err = c.Gate.PerformAt(t.Context(), Site{Node: "pve1"}, ourGuest(), own, func(own *Owned) error {
-			upid, err := c.VMs.MoveDisk(t.Context(), &OwnedVolume{own, "scsi0"}, "fast", "")
-			if err == nil {
-				_, err = c.Tasks.Wait(t.Context(), upid, WaitOptions{})
-			}
-			return err
-		})
-		pvetest.NoError(t, err)
-	}
 }
