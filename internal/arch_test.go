@@ -122,9 +122,6 @@ func checkImport(t *testing.T, file, layer, imported string, allowed []string) {
 	}
 }
 
-// maxFilesOf has the limits of the packages that need more than maxFiles.
-var maxFilesOf = map[string]int{"internal/proxmox": 50, "internal/resources/vm": 50}
-
 // TestPackagesAreSmall counts the files beside the tests. The lab gets one by subject.
 func TestPackagesAreSmall(t *testing.T) {
 	t.Parallel()
@@ -136,8 +133,8 @@ func TestPackagesAreSmall(t *testing.T) {
 		}
 	}
 	for dir, n := range files {
-		if limit := max(maxFiles, maxFilesOf[dir]); n > limit && dir != "pvelab" {
-			t.Errorf("%s has %d files, more than %d: split it by what it is about", dir, n, limit)
+		if n > maxFiles && dir != "pvelab" {
+			t.Errorf("%s has %d files, more than %d: split it by what it is about", dir, n, maxFiles)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
 // agentPatience bounds the one question that a refresh puts to an agent. PVE
@@ -48,7 +49,7 @@ func askAddresses(ctx context.Context, client *proxmox.Client, config *guestconf
 
 func agentEnabled(values map[string]string) bool {
 	r := &settings.Reader{Values: values, Purpose: settings.Importing}
-	return settings.IsTrue(r.Value(&agentGroup.Settings[0], ""))
+	return settings.IsTrue(r.Value(&vmsettings.AgentGroup.Settings[0], ""))
 }
 
 // addressing is how the network devices are configured to have their addresses: by
@@ -56,10 +57,10 @@ func agentEnabled(values map[string]string) bool {
 func addressing(values map[string]string, d settings.Document) map[string]guests.Addressing {
 	given := map[string]guests.Addressing{}
 	seeded := settings.Entries(settings.Fields(d.Values["seed"])["interfaces"])
-	for _, slot := range networkGroup.Slots.Found(values) {
+	for _, slot := range vmsettings.NetworkGroup.Slots.Found(values) {
 		down, _ := settings.Prop{Name: "link_down"}.Get(values[slot])
 		device, isSeeded := seeded[slot]
-		value, isGiven := values[interfaceSlots.KeyOf(slot)]
+		value, isGiven := values[vmsettings.InterfaceSlots.KeyOf(slot)]
 		switch {
 		case down == "1":
 		case isSeeded:
@@ -78,8 +79,8 @@ func addressing(values map[string]string, d settings.Document) map[string]guests
 // addressesByMAC are those that the agent reports of the devices.
 func addressesByMAC(values map[string]string, given map[string]guests.Addressing, interfaces []proxmox.AgentInterface) guests.Found {
 	slots := map[string]string{}
-	for _, slot := range networkGroup.Slots.Found(values) {
-		if mac, ok := (nicMAC{}).Get(values[slot]); ok {
+	for _, slot := range vmsettings.NetworkGroup.Slots.Found(values) {
+		if mac, ok := (vmsettings.NICMAC{}).Get(values[slot]); ok {
 			slots[strings.ToUpper(mac)] = slot
 		}
 	}
@@ -105,6 +106,6 @@ func addressSources(d settings.Document, slot string) []attr.Value {
 	}
 	return []attr.Value{
 		settings.Fields(settings.Entries(d.Values["network"])[slot])["mac_address"],
-		of(agentGroup.Name, "enabled"), interfaces(cloudInitGroup.Name), interfaces("seed"),
+		of(vmsettings.AgentGroup.Name, "enabled"), interfaces(vmsettings.CloudInitGroup.Name), interfaces("seed"),
 	}
 }

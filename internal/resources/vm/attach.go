@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
 // checkAttach wants the volume for a new slot to be an unused one of this very
@@ -83,10 +84,10 @@ func (d *vmDraft) checkHostDeviceOptions(c *guests.Checker) {
 	}
 	d.EachChange(func(s *settings.Setting, at path.Path, _, _ attr.Value) {
 		steps := at.Steps()
-		if s.Source != settings.Configured || !steps[0].Equal(path.PathStepAttributeName(disksGroup.Name)) {
+		if s.Source != settings.Configured || !steps[0].Equal(path.PathStepAttributeName(vmsettings.DisksGroup.Name)) {
 			return
 		}
-		if slot := string(steps[1].(path.PathStepElementKeyString)); isHostDevice(d.Device(slot)) {
+		if slot := string(steps[1].(path.PathStepElementKeyString)); vmsettings.IsHostDevice(d.Device(slot)) {
 			d.Diags.AddAttributeError(at, fmt.Sprintf("Only root@pam can set %s", at),
 				slot+" is a host device. Log in as root@pam with its password, or change it on the node.")
 		}

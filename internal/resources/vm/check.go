@@ -14,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
 // checkSettings checks what can be known without a call.
@@ -53,7 +54,7 @@ func (d *vmDraft) checkDisk(at path.Path, slot string, disk map[string]attr.Valu
 	case !exists:
 		d.checkNewDisk(at, slot, disk)
 		return
-	case !settings.IsNull(disk["host_device"]) || isHostDevice(real.Volume):
+	case !settings.IsNull(disk["host_device"]) || vmsettings.IsHostDevice(real.Volume):
 		d.checkHostDevice(at, slot, real, disk)
 	case !d.attached(slot, real, disk):
 		d.Diags.AddAttributeError(at.AtName("attach"), "Cannot attach a volume: "+slot+" has a volume already", "It is "+real.Volume+". Choose a free slot.")
@@ -112,7 +113,7 @@ func (d *vmDraft) checkWait() {
 // cloud-init drive names none, Linux sets up no network device. Without a drive the image
 // decides.
 func (d *vmDraft) checkAddressed() {
-	cloudInit := d.Config.Values[cloudInitGroup.Name]
+	cloudInit := d.Config.Values[vmsettings.CloudInitGroup.Name]
 	given := settings.Fields(cloudInit)
 	if d.Plan.Text("wait_for") != guests.WaitAddresses || d.Plan.Text("power") == guests.PowerStopped || !settings.IsNull(d.Config.Values["seed"]) ||
 		isUnknown(cloudInit) || !settings.IsNull(given["interfaces"]) || !settings.IsNull(given["custom"]) {
@@ -131,7 +132,7 @@ func (d *vmDraft) checkAddressed() {
 		return
 	}
 	for key := range template.Current {
-		if strings.HasPrefix(key, interfaceSlots.Key) || key == "cicustom" {
+		if strings.HasPrefix(key, vmsettings.InterfaceSlots.Key) || key == "cicustom" {
 			return
 		}
 	}

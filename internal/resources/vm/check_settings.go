@@ -11,6 +11,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
 // checkHardware checks what the table says of settings and what they say of each
@@ -27,7 +28,7 @@ func (d *vmDraft) checkHardware() {
 		d.checkBus(here, slot, disk)
 		d.checkLimits(here.AtName("limits"), settings.Fields(disk["limits"]))
 	}
-	for _, g := range []*settings.Group{usbGroup, pciGroup} {
+	for _, g := range []*settings.Group{vmsettings.USBGroup, vmsettings.PCIGroup} {
 		for slot, device := range d.Elements(g.Name) {
 			d.checkSource(settings.At(g.Name).AtMapKey(slot), device)
 		}
@@ -54,8 +55,8 @@ func (d *vmDraft) checkProtected(stays bool) {
 // checkBus refuses settings that PVE knows for other buses only.
 func (d *vmDraft) checkBus(at path.Path, slot string, disk map[string]attr.Value) {
 	bus := strings.TrimRight(slot, "0123456789")
-	for i := range disksGroup.Settings {
-		s := &disksGroup.Settings[i]
+	for i := range vmsettings.DisksGroup.Settings {
+		s := &vmsettings.DisksGroup.Settings[i]
 		value := disk[s.Name]
 		if s.KnownTo(slot) || !settings.IsKnown(value) || s.IsAbsent(value) {
 			continue

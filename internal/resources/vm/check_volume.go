@@ -16,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
 // checkVolumes rejects what Proxmox VE would reject of the configured volumes, or would silently do
@@ -118,7 +119,7 @@ func (d *vmDraft) checkLiveMove(ctx context.Context, c *guests.Checker, at path.
 	switch {
 	case !d.keepsRunning():
 		return
-	case slot == tpmGroup.Device:
+	case slot == vmsettings.TPMGroup.Device:
 		reason = "Proxmox VE does not move the TPM state of a running VM."
 	case guestconfig.DiskSlots.Has(slot) && d.losesIOUring(ctx, c, disk, target):
 		reason = fmt.Sprintf("The disk uses io_uring, which Proxmox VE does not allow on storage %s.", target)

@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
 // way is how a clone gets to its node.
@@ -74,7 +75,7 @@ func deviceOfNode(template *guestconfig.Config) string {
 	for _, slot := range slices.Sorted(maps.Keys(template.Current)) {
 		value := template.Get(slot)
 		switch {
-		case slot == "ivshmem", parallelGroup.Has(slot), serialGroup.Has(slot) && value != serialSocket, isPassthrough(slot, value):
+		case slot == "ivshmem", vmsettings.ParallelGroup.Has(slot), vmsettings.SerialGroup.Has(slot) && value != vmsettings.SerialSocket, isPassthrough(slot, value):
 			return slot
 		}
 	}
@@ -84,7 +85,7 @@ func deviceOfNode(template *guestconfig.Config) string {
 // isPassthrough reports whether a slot holds a PCI or USB device by its address on the node.
 func isPassthrough(slot, value string) bool {
 	host, _ := settings.Prop{Name: "host", Bare: true}.Get(value)
-	return host != "" && (pciGroup.Has(slot) || usbGroup.Has(slot) && !strings.EqualFold(host, "spice"))
+	return host != "" && (vmsettings.PCIGroup.Has(slot) || vmsettings.USBGroup.Has(slot) && !strings.EqualFold(host, "spice"))
 }
 
 // checkCopy says why PVE would not bring one of a template's drives to another node, and
@@ -130,7 +131,7 @@ func driveStorages(template *guestconfig.Config) map[string]string {
 	storages := map[string]string{}
 	for slot, value := range template.Current {
 		drive, err := codec.ParseDisk(value)
-		if err == nil && (disksGroup.Has(slot) || efiGroup.Has(slot) || tpmGroup.Has(slot)) && drive.Storage() != "" {
+		if err == nil && (vmsettings.DisksGroup.Has(slot) || vmsettings.EFIGroup.Has(slot) || vmsettings.TPMGroup.Has(slot)) && drive.Storage() != "" {
 			storages[slot] = drive.Storage()
 		}
 	}

@@ -18,13 +18,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase/explain"
-)
-
-// The attributes of cloud_init that say where its drive is.
-const (
-	driveSlotName    = "drive_slot"
-	driveStorageName = "drive_storage"
 )
 
 // cloudInitSlots are where a cloud-init drive goes, in PVE's own order of
@@ -36,8 +31,8 @@ var cloudInitSlots = []string{"ide2", "ide0", "ide1", "ide3"}
 type drivePlace struct{ slot, storage string }
 
 func drivePlaceIn(d settings.Document) drivePlace {
-	cloudInit := settings.Fields(d.Values[cloudInitGroup.Name])
-	return drivePlace{settings.TextOf(cloudInit[driveSlotName]), settings.TextOf(cloudInit[driveStorageName])}
+	cloudInit := settings.Fields(d.Values[vmsettings.CloudInitGroup.Name])
+	return drivePlace{settings.TextOf(cloudInit[vmsettings.DriveSlotName]), settings.TextOf(cloudInit[vmsettings.DriveStorageName])}
 }
 
 // drivePlaceOf finds a VM's drive, also one that is pending: Proxmox VE allows no second one then.
@@ -73,9 +68,9 @@ func movesCloudInitDrive(config, state settings.Document) bool {
 // checkCloudInitDrive rejects a slot that is taken, and a move while the VM runs: PVE allows one such
 // drive, and does not unplug it.
 func (d *vmDraft) checkCloudInitDrive() {
-	slot, here := drivePlaceIn(d.Config).slot, settings.At(cloudInitGroup.Name)
+	slot, here := drivePlaceIn(d.Config).slot, settings.At(vmsettings.CloudInitGroup.Name)
 	if slot != "" && !d.isUnclaimed(slot) {
-		d.Diags.AddAttributeError(here.AtName(driveSlotName), slot+" is configured twice", "It is also in disks or cdrom. Choose a free slot for the cloud-init drive.")
+		d.Diags.AddAttributeError(here.AtName(vmsettings.DriveSlotName), slot+" is configured twice", "It is also in disks or cdrom. Choose a free slot for the cloud-init drive.")
 		return
 	}
 	if len(d.Replaces) > 0 {
@@ -92,7 +87,7 @@ func (d *vmDraft) checkCloudInitDrive() {
 // the cloud-init drive.
 func (d *vmDraft) checkDriveSlot(device string) {
 	if drive, err := codec.ParseDisk(device); device != "" && err == nil && !drive.IsCloudInit() {
-		d.Diags.AddAttributeError(settings.At(cloudInitGroup.Name).AtName(driveSlotName), drivePlaceIn(d.Config).slot+" is in use",
+		d.Diags.AddAttributeError(settings.At(vmsettings.CloudInitGroup.Name).AtName(vmsettings.DriveSlotName), drivePlaceIn(d.Config).slot+" is in use",
 			"It holds "+device+". Choose a free slot for the cloud-init drive.")
 	}
 }
@@ -103,13 +98,13 @@ func readCloudInitDrive(state settings.Document, config *guestconfig.Config) {
 	if !configured.differsFrom(held) {
 		return
 	}
-	cloudInit := settings.Fields(state.Values[cloudInitGroup.Name])
-	for name, value := range map[string]string{driveSlotName: held.slot, driveStorageName: held.storage} {
+	cloudInit := settings.Fields(state.Values[vmsettings.CloudInitGroup.Name])
+	for name, value := range map[string]string{vmsettings.DriveSlotName: held.slot, vmsettings.DriveStorageName: held.storage} {
 		if !settings.IsNull(cloudInit[name]) {
 			cloudInit[name] = types.StringValue(value)
 		}
 	}
-	state.Values[cloudInitGroup.Name] = cloudInitGroup.Object(cloudInit)
+	state.Values[vmsettings.CloudInitGroup.Name] = vmsettings.CloudInitGroup.Object(cloudInit)
 }
 
 // removeMisplacedDrive deletes a cloud-init drive that is elsewhere than configured, for the next
@@ -135,7 +130,7 @@ func (a *vmApply) removeMisplacedDrive(ctx context.Context, config *guestconfig.
 // addCloudInitDrive adds the drive through which PVE passes cloud-init's data,
 // where that is configured and the VM has none.
 func (a *vmApply) addCloudInitDrive(config *guestconfig.Config, values map[string]string) (err error) {
-	if settings.IsNull(a.Config.Values[cloudInitGroup.Name]) || drivePlaceOf(config).slot != "" {
+	if settings.IsNull(a.Config.Values[vmsettings.CloudInitGroup.Name]) || drivePlaceOf(config).slot != "" {
 		return nil
 	}
 	place, slots := drivePlaceIn(a.Config), cloudInitSlots
@@ -144,7 +139,7 @@ func (a *vmApply) addCloudInitDrive(config *guestconfig.Config, values map[strin
 	}
 	i := slices.IndexFunc(slots, func(slot string) bool { return values[slot] == "" })
 	if i < 0 {
-		return fmt.Errorf("there is no free slot for the cloud-init drive among %s: set cloud_init.%s", strings.Join(slots, ", "), driveSlotName)
+		return fmt.Errorf("there is no free slot for the cloud-init drive among %s: set cloud_init.%s", strings.Join(slots, ", "), vmsettings.DriveSlotName)
 	}
 	values[slots[i]], err = codec.NewVolume(cmp.Or(place.storage, a.movedDrive.storage, a.storage(config)), "cloudinit")
 	return err
@@ -160,8 +155,8 @@ func outdatesImage(config *guestconfig.Config, update proxmox.ConfigUpdate) bool
 		return false // PVE makes one when it adds the drive.
 	}
 	return slices.ContainsFunc(append(slices.Collect(maps.Keys(update.Set)), update.Delete...), func(key string) bool {
-		before, _ := nicMAC{}.Get(config.Wanted(key))
-		after, _ := nicMAC{}.Get(update.Set[key])
+		before, _ := vmsettings.NICMAC{}.Get(config.Wanted(key))
+		after, _ := vmsettings.NICMAC{}.Get(update.Set[key])
 		return imageKey.MatchString(key) || guestconfig.NetworkSlots.Has(key) && before != after
 	})
 }

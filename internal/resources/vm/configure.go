@@ -17,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/textfile"
 )
 
@@ -118,7 +119,7 @@ func (a *vmApply) wanted(config *guestconfig.Config) (*settings.Writer, error) {
 // cloud-init's.
 func setsDrive(update proxmox.ConfigUpdate) bool {
 	for key, value := range update.Set {
-		if cdromGroup.Has(key) && isDrive(value) {
+		if vmsettings.CDROMGroup.Has(key) && vmsettings.IsDrive(value) {
 			return true
 		}
 	}
@@ -169,13 +170,13 @@ func (a *vmApply) keepGrowth(config *guestconfig.Config, values map[string]strin
 // newDevice is the first value of a slot that the guest lacks.
 func (a *vmApply) newDevice(config *guestconfig.Config, g *settings.Group, slot string, planned map[string]attr.Value) (string, error) {
 	switch g.Name {
-	case disksGroup.Name:
+	case vmsettings.DisksGroup.Name:
 		return a.newDisk(config, slot, planned)
-	case networkGroup.Name:
+	case vmsettings.NetworkGroup.Name:
 		return a.newNIC(slot, planned)
-	case serialGroup.Name:
+	case vmsettings.SerialGroup.Name:
 		return newSerial(planned), nil
-	case efiGroup.Name, tpmGroup.Name:
+	case vmsettings.EFIGroup.Name, vmsettings.TPMGroup.Name:
 		return a.newVolume(config, slot, planned)
 	}
 	return "", nil
@@ -185,7 +186,7 @@ func newSerial(planned map[string]attr.Value) string {
 	if device := settings.TextOf(planned["device"]); device != "" {
 		return device
 	}
-	return serialSocket
+	return vmsettings.SerialSocket
 }
 
 // newDisk asks for a new volume: PVE takes "storage:size" with the size in GiB.
@@ -224,7 +225,7 @@ func newDrive(storage, size, image, format string) (string, error) {
 }
 
 func (a *vmApply) newNIC(slot string, planned map[string]attr.Value) (string, error) {
-	device, err := codec.SetNIC("", cmp.Or(settings.TextOf(planned["model"]), defaultModel), a.seed.macs[slot])
+	device, err := codec.SetNIC("", cmp.Or(settings.TextOf(planned["model"]), vmsettings.DefaultModel), a.seed.macs[slot])
 	switch {
 	case err != nil, settings.TextOf(planned["bridge"]) != "":
 		return device, err

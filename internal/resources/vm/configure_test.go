@@ -14,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -223,7 +224,7 @@ func TestAppliedPaths(t *testing.T) {
 		"cloud_init": o{"password_wo": "x", "dns": o{"domain": "a"}, "interfaces": o{"net0": o{"ipv4": o{"method": "dhcp"}}}},
 	})
 	var got []string
-	table.Walk(path.Empty(), given.Object(), func(p path.Path) { got = append(got, p.String()) })
+	vmsettings.Table.Walk(path.Empty(), given.Object(), func(p path.Path) { got = append(got, p.String()) })
 	slices.Sort(got)
 	want := []string{
 		"cloud_init.dns.domain", `cloud_init.interfaces["net0"]`, `cloud_init.interfaces["net0"].ipv4.method`, "cloud_init.password_wo",

@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
 // The template's description is inherited without the template's own marker.
@@ -86,6 +87,6 @@ func prefixes(texts ...string) []netip.Prefix {
 func BenchmarkRefreshOfOne(b *testing.B) {
 	for b.Loop() {
 		r := &settings.Reader{Values: guest, Purpose: settings.Importing}
-		r.Object(table, "", nil)
+		r.Object(vmsettings.Table, "", nil)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -33,8 +34,8 @@ func (d *vmDraft) planImports() {
 		case image.IsUnknown():
 			fields := settings.Fields(planned[slot])
 			fields["import_from"] = before["import_from"]
-			planned[slot] = disksGroup.Object(fields)
-			d.Plan.Values["disks"] = disksGroup.Mapping(planned)
+			planned[slot] = vmsettings.DisksGroup.Object(fields)
+			d.Plan.Values["disks"] = vmsettings.DisksGroup.Mapping(planned)
 			d.warnUndecided(settings.At("disks").AtMapKey(slot).AtName("import_from"), "disks")
 		case settings.IsNull(before["import_from"]):
 			// A disk that was made blank, or an import found: no image is copied into it.

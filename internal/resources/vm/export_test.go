@@ -1,8 +1,10 @@
 package vm
 
+import "terraform-provider-proxmox/internal/resources/vm/vmsettings"
+
 // What the tests outside of the package see of it.
 var (
-	Table   = table
+	Table   = vmsettings.Table
 	Samples = samples
 	SSHKey  = sshKey
 )

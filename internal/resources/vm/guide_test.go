@@ -4,11 +4,12 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/tables"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
 // checked is the table as PVE's API and the guide are held against it.
 var checked = tables.Table{
-	Group: table, Kind: "VM", API: "qemu", Guide: "vm-settings.md", Head: guideHead,
+	Group: vmsettings.Table, Kind: "VM", API: "qemu", Guide: "vm-settings.md", Head: guideHead,
 	Otherwise: map[string]string{"vmid": "vmid", "node": "node", "pool": "pool", "storage": "storage", "cipassword": "cloud_init.password_wo", "ha-managed": "ha"},
 	NotOurs: map[string]string{
 		"archive": "restores a backup", "live-restore": "restores a backup", "unique": "restores a backup", "force": "restores a backup, or removes volumes, which `on_removal` says",
@@ -34,8 +35,8 @@ var checked = tables.Table{
 		"hostpci[n].host", "hostpci[n].romfile",
 	},
 	Removals: map[string]string{
-		disksGroup.Name: keptVolume + "; the boot disk cannot be removed", efiGroup.Name: keptVolume, tpmGroup.Name: keptVolume,
-		networkGroup.Name: "; the first one cannot be removed",
+		vmsettings.DisksGroup.Name: keptVolume + "; the boot disk cannot be removed", vmsettings.EFIGroup.Name: keptVolume, vmsettings.TPMGroup.Name: keptVolume,
+		vmsettings.NetworkGroup.Name: "; the first one cannot be removed",
 	},
 }
 

@@ -5,16 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
-	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guests"
@@ -22,65 +19,41 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// heldName is the attribute of a disk that names a proxmox_volume.
-const heldName = "volume"
-
-var heldSetting = settings.Setting{
-	Name: heldName, Place: heldPlace{settings.Prop{Name: "file", Bare: true}}, Live: settings.HotplugDisk, Kept: true,
-	Form: settings.Text{Validators: []validator.String{
-		stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]*:[^,=\s]*[^,=\s\d.][^,=\s]*$`), "must be the volume_id of a proxmox_volume"),
-	}},
-	Doc: "The `volume_id` of a `proxmox_volume`, which is attached before the first boot. It survives the removal of the disk and every replacement or destroy of the VM. " +
-		"Its size, storage and format are set on the volume. One VM uses it at a time, so `create_before_destroy` fails before it creates anything.",
-}
-
-// heldPlace is a disk's volume.
-type heldPlace struct{ settings.Prop }
-
-// Put drops what the line says of the volume that it had.
-func (p heldPlace) Put(value, volid string) (_ string, err error) {
-	for _, name := range []string{"size", "format"} {
-		if value, err = (settings.Prop{Name: name}).Drop(value); err != nil {
-			return "", err
-		}
-	}
-	return p.Prop.Put(value, volid)
-}
-
 // isHeld reports whether a disk is configured with a proxmox_volume.
-func isHeld(disk map[string]attr.Value) bool { return !settings.IsNull(disk[heldName]) }
+func isHeld(disk map[string]attr.Value) bool { return !settings.IsNull(disk[vmsettings.HeldName]) }
 
 // heldVolumes are the ids of the proxmox_volumes in a document, by slot; "" where one is unknown.
 func heldVolumes(d settings.Document) map[string]string {
 	volumes := map[string]string{}
-	for slot, disk := range settings.Entries(d.Values[disksGroup.Name]) {
+	for slot, disk := range settings.Entries(d.Values[vmsettings.DisksGroup.Name]) {
 		if fields := settings.Fields(disk); isHeld(fields) {
-			volumes[slot] = settings.TextOf(fields[heldName])
+			volumes[slot] = settings.TextOf(fields[vmsettings.HeldName])
 		}
 	}
 	return volumes
 }
 
 func heldAt(slot string) path.Path {
-	return settings.At(disksGroup.Name).AtMapKey(slot).AtName(heldName)
+	return settings.At(vmsettings.DisksGroup.Name).AtMapKey(slot).AtName(vmsettings.HeldName)
 }
 
 // importHeld leaves volume only in the imported disks that another guest owns.
 func importHeld(state settings.Document, vmid int) {
-	disks := settings.Entries(state.Values[disksGroup.Name])
+	disks := settings.Entries(state.Values[vmsettings.DisksGroup.Name])
 	for slot, disk := range disks {
 		fields := settings.Fields(disk)
-		if !codec.IsForeign(settings.TextOf(fields[heldName]), vmid) {
-			fields[heldName] = types.StringNull()
+		if !codec.IsForeign(settings.TextOf(fields[vmsettings.HeldName]), vmid) {
+			fields[vmsettings.HeldName] = types.StringNull()
 		}
-		disks[slot] = disksGroup.Object(fields)
+		disks[slot] = vmsettings.DisksGroup.Object(fields)
 	}
 	if disks != nil {
-		state.Values[disksGroup.Name] = disksGroup.Mapping(disks)
+		state.Values[vmsettings.DisksGroup.Name] = vmsettings.DisksGroup.Mapping(disks)
 	}
 }
 
@@ -119,11 +92,11 @@ func (d *vmDraft) diskName(slot string) string {
 
 // checkHeld checks the disks that are configured with a proxmox_volume.
 func (d *vmDraft) checkHeld(ctx context.Context, c *guests.Checker, data *tfbase.ProviderData) {
-	for slot, disk := range d.Elements(disksGroup.Name) {
+	for slot, disk := range d.Elements(vmsettings.DisksGroup.Name) {
 		if !isHeld(disk) || !d.checkHeldSlot(slot, disk) {
 			continue
 		}
-		volid := settings.TextOf(disk[heldName])
+		volid := settings.TextOf(disk[vmsettings.HeldName])
 		switch {
 		case volid == "":
 			d.checkFutureVolume(c, data, slot)
@@ -141,10 +114,10 @@ func (d *vmDraft) checkHeld(ctx context.Context, c *guests.Checker, data *tfbase
 // own. It reports whether there was neither.
 func (d *vmDraft) checkHeldSlot(slot string, disk map[string]attr.Value) bool {
 	had, ok := codec.VolumeIn(d.Device(slot)), true
-	imported := settings.Fields(settings.Entries(d.State.Values[disksGroup.Name])[slot])
+	imported := settings.Fields(settings.Entries(d.State.Values[vmsettings.DisksGroup.Name])[slot])
 	for _, name := range []string{"size_gib", "storage", "format", "import_from", "attach", "host_device"} {
 		// A generated configuration repeats what the volume has.
-		if !settings.IsNull(disk[name]) && (had != settings.TextOf(disk[heldName]) || !disk[name].Equal(imported[name])) {
+		if !settings.IsNull(disk[name]) && (had != settings.TextOf(disk[vmsettings.HeldName]) || !disk[name].Equal(imported[name])) {
 			d.Diags.AddAttributeError(heldAt(slot).ParentPath().AtName(name), fmt.Sprintf("Cannot set %s of %s: the disk is a proxmox_volume", name, slot),
 				"Remove it here. Size, storage and format are set on the proxmox_volume.")
 			ok = false

@@ -10,6 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -46,7 +47,7 @@ func noteImportedPassword(ctx context.Context, f *guests.Refresh) {
 // so is taken for the one that the VM has. Proxmox VE would hash it with a new salt, which changes
 // cloud-init's instance id: the guest would make new SSH host keys at its next boot.
 func keepsImportedPassword(ctx context.Context, config settings.Document, applied settings.Applied, private tfbase.PrivateReader, diags *diag.Diagnostics) bool {
-	if settings.IsNull(settings.Fields(config.Values[cloudInitGroup.Name])["password_wo"]) || applied.Has(settings.At(cloudInitGroup.Name).AtName("password_wo")) {
+	if settings.IsNull(settings.Fields(config.Values[vmsettings.CloudInitGroup.Name])["password_wo"]) || applied.Has(settings.At(vmsettings.CloudInitGroup.Name).AtName("password_wo")) {
 		return false
 	}
 	imported, _ := tfbase.GetPrivate[bool](ctx, private, privateImportedPassword, diags)
@@ -56,7 +57,7 @@ func keepsImportedPassword(ctx context.Context, config settings.Document, applie
 // warnOfImportedPassword says that an update does not write the configured password.
 func (d *vmDraft) warnOfImportedPassword(ctx context.Context, private tfbase.PrivateReader) {
 	if !d.Creates() && len(d.Replaces) == 0 && keepsImportedPassword(ctx, d.Config, d.Applied, private, d.Diags) {
-		d.Diags.AddAttributeWarning(settings.At(cloudInitGroup.Name).AtName("password_wo"), "The cloud-init password of an imported VM is not written",
+		d.Diags.AddAttributeWarning(settings.At(vmsettings.CloudInitGroup.Name).AtName("password_wo"), "The cloud-init password of an imported VM is not written",
 			"The VM has a password, and the configured one is treated as the same: writing it would change cloud-init's instance id. "+
 				"To write it, change password_wo_version after this apply.")
 	}

@@ -9,12 +9,13 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
 // effectiveName is the attribute that reports cloud_init as the VM has it, configured or not.
 const effectiveName = "cloud_init_effective"
 
-var effectiveGroup = cloudInitGroup.Effective()
+var effectiveGroup = vmsettings.CloudInitGroup.Effective()
 
 func effectiveAttribute() schema.Attribute {
 	return schema.SingleNestedAttribute{
@@ -26,7 +27,7 @@ func effectiveAttribute() schema.Attribute {
 
 // planInherited plans what only a VM reports without its being configured.
 func (d *vmDraft) planInherited() {
-	if d.Unfinished() || d.State.Exists() && d.Differs(cloudInitGroup.Name) {
+	if d.Unfinished() || d.State.Exists() && d.Differs(vmsettings.CloudInitGroup.Name) {
 		d.Plan.SetUnknown(effectiveName)
 	}
 	if d.Creates() && d.Defaults.ReportInherited && settings.IsNull(d.Plan.Values["storage"]) {
@@ -46,7 +47,7 @@ func readInherited(f *guests.Refresh, state settings.Document) {
 		state.Values["storage"] = types.StringValue(storage)
 	}
 	if !f.Inherited && importedOnly(state) {
-		state.SetNullAt(cloudInitGroup.Name)
+		state.SetNullAt(vmsettings.CloudInitGroup.Name)
 	}
 }
 
@@ -54,12 +55,12 @@ func readInherited(f *guests.Refresh, state settings.Document) {
 // did not configure it. It is not computed, so that it would show as removed.
 func importedOnly(state settings.Document) bool {
 	applied, _ := settings.AppliedIn(state)
-	held := settings.Fields(state.Values[cloudInitGroup.Name])
+	held := settings.Fields(state.Values[vmsettings.CloudInitGroup.Name])
 	if !applied.Has(settings.At("name")) || !types.Int64Value(0).Equal(held["password_wo_version"]) || settings.IsNull(held["upgrade"]) {
 		return false
 	}
 	for path := range applied {
-		if strings.HasPrefix(path, cloudInitGroup.Name) {
+		if strings.HasPrefix(path, vmsettings.CloudInitGroup.Name) {
 			return false
 		}
 	}

@@ -5,12 +5,18 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // controllerKey is the configuration key of scsi_controller.
@@ -59,8 +65,8 @@ func (a *vmApply) vmSpec(ctx context.Context) (lifecycle.VMSpec, error) {
 	if values[controllerKey] == "" {
 		values[controllerKey] = newController
 	}
-	if smbios := values[smbiosKey]; smbios != "" { // PVE generates a uuid only where nothing of SMBIOS is set.
-		if values[smbiosKey], err = (settings.Prop{Name: "uuid"}).Put(smbios, codec.NewUID()); err != nil {
+	if smbios := values[vmsettings.SMBIOSKey]; smbios != "" { // PVE generates a uuid only where nothing of SMBIOS is set.
+		if values[vmsettings.SMBIOSKey], err = (settings.Prop{Name: "uuid"}).Put(smbios, codec.NewUID()); err != nil {
 			return lifecycle.VMSpec{}, err
 		}
 	}
@@ -76,8 +82,89 @@ func (a *vmApply) forgoUpgrade(refusal error) bool {
 	if !slices.Contains(apierrors.UnknownParams(refusal), upgradeKey) {
 		return false
 	}
-	a.Diags.AddAttributeWarning(settings.At(cloudInitGroup.Name).AtName("upgrade"), "The node does not support cloud_init.upgrade",
+	a.Diags.AddAttributeWarning(settings.At(vmsettings.CloudInitGroup.Name).AtName("upgrade"), "The node does not support cloud_init.upgrade",
 		"All other settings were written. Cloud-init decides by itself whether to upgrade packages, and plans show this diff until the node is upgraded.")
 	a.withoutUpgrade = true
 	return true
+}
+
+// planNew plans a VM that is no clone: it is on a node that is named, and without a backup
+// all that it has is known.
+func (d *vmDraft) planNew() {
+	if isClone(d.Plan) && !guests.IsRestored(d.Plan) {
+		return
+	}
+	d.PlanAllowedNode()
+	if guests.IsRestored(d.Plan) {
+		return
+	}
+	d.Has = kind.Everything(map[string]string{controllerKey: newController})
+}
+
+// checkNew checks what a VM without a template is made of.
+func (d *vmDraft) checkNew(ctx context.Context, c *guests.Checker) {
+	if isLinked(d.Config) {
+		d.Diags.AddAttributeError(settings.At("linked_clone"), "linked_clone needs a template", "Set template, or remove linked_clone.")
+	}
+	c.CheckNodeOfNew(ctx)
+	d.checkCompany(d.Has)
+	for slot, disk := range d.Elements("disks") {
+		d.checkNewDisk(settings.At("disks").AtMapKey(slot), slot, disk)
+	}
+	volumes := 0
+	d.eachVolume(func(_ string, at path.Path, volume map[string]attr.Value) {
+		volumes++
+		if settings.IsNull(volume["storage"]) && d.storage() == "" && !isUnknown(d.Config.Values["storage"]) {
+			d.Diags.AddAttributeError(at, "The new volume needs a storage", "Set storage here or for the whole VM, or the provider's defaults.storage.")
+		}
+	})
+	if !settings.IsNull(d.Config.Values[vmsettings.CloudInitGroup.Name]) && d.storage() == "" && volumes == 0 && settings.IsNull(settings.Fields(d.Config.Values[vmsettings.CloudInitGroup.Name])[vmsettings.DriveStorageName]) &&
+		!isUnknown(d.Config.Values["storage"]) && !isUnknown(d.Config.Values["disks"]) {
+		d.Diags.AddAttributeError(settings.At(vmsettings.CloudInitGroup.Name), "The cloud-init drive needs a storage", "Set storage for the VM, or the provider's defaults.storage.")
+	}
+	d.checkSystem()
+}
+
+// privateHasSystem tells the second plan of a replacement that the VM was cloned, restored or imported.
+const privateHasSystem = "has_system"
+
+// trackSystem finds out whether a new VM replaces one that has its system from a template or a backup.
+func (d *vmDraft) trackSystem(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	if d.Creates() {
+		d.replacesSystem, _ = tfbase.GetPrivate[bool](ctx, req.Private, privateHasSystem, d.Diags)
+	} else if inherits(d.State) && !inherits(d.Config) {
+		tfbase.SetPrivate(ctx, resp.Private, privateHasSystem, true, d.Diags)
+	}
+}
+
+// checkSystem warns of a VM that has nothing to boot, most often since its template was forgotten. It
+// rejects one that would replace a VM whose template was removed from the configuration. boot_order
+// says that a blank VM is meant.
+func (d *vmDraft) checkSystem() {
+	named := d.Config.List("boot_order")
+	if slices.ContainsFunc(named, guestconfig.NetworkSlots.Has) || len(named) > 0 && !d.replacesSystem {
+		return
+	}
+	for _, name := range []string{"disks", "cdrom", "boot_order"} {
+		if isUnknown(d.Config.Values[name]) {
+			return
+		}
+	}
+	for _, disk := range d.Elements("disks") {
+		if !settings.IsNull(disk["import_from"]) || !settings.IsNull(disk["host_device"]) || isHeld(disk) {
+			return
+		}
+	}
+	for _, drive := range d.Elements("cdrom") {
+		if settings.TextOf(drive["volume_id"]) != vmsettings.NoMedium {
+			return
+		}
+	}
+	const blank = "It has neither a template nor an image, so its disks are blank. Set template, import_from of a disk, or an image in cdrom. "
+	if d.replacesSystem {
+		d.Diags.AddAttributeError(settings.At("template"), "Cannot replace the VM: the new one would have no system to boot",
+			blank+"The VM that it replaces has a system. To replace that with a blank VM, name a network device in boot_order, or destroy it first.")
+		return
+	}
+	d.Diags.AddAttributeWarning(settings.At("template"), "The VM has no system to boot", blank+"If a blank VM is intended, set boot_order.")
 }

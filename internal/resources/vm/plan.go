@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
 // vmDraft is the plan of a VM being made.
@@ -174,7 +175,7 @@ func knowsTemplate(state settings.Document) bool {
 // appends each new CD-ROM drive to it, and takes out what is removed.
 func (d *vmDraft) planBootOrder() {
 	imported := settings.IsNull(d.Config.Values["boot_order"]) && !settings.IsNull(d.Plan.Values["boot_order"])
-	if imported && d.Differs("disks", cdromGroup.Name, "seed") {
+	if imported && d.Differs("disks", vmsettings.CDROMGroup.Name, "seed") {
 		d.Plan.SetUnknown("boot_order")
 	}
 }
@@ -219,7 +220,7 @@ func (d *vmDraft) storages() map[string]path.Path {
 		}
 	})
 	if place := drivePlaceIn(d.Config); place.storage != "" && place.storage != heldDrive(d.State).storage {
-		wanted[place.storage] = settings.At(cloudInitGroup.Name).AtName(driveStorageName)
+		wanted[place.storage] = settings.At(vmsettings.CloudInitGroup.Name).AtName(vmsettings.DriveStorageName)
 	}
 	return wanted
 }

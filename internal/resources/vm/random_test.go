@@ -17,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
 // Random makes configurations up from the table of settings: each setting has
@@ -78,7 +79,7 @@ var slotsOf = map[string][]string{
 var anySlot = regexp.MustCompile(`^(net|serial|usb|hostpci|virtiofs|numa)\d+$`)
 
 // needsVolume is never made up: it takes a proxmox_volume, whose tests cover it.
-const needsVolume = "disks." + heldName
+const needsVolume = "disks." + vmsettings.HeldName
 
 // handmade settings are made up by the functions below.
 var handmade = []string{needsVolume, "name", "boot_order", "cloud_init.interfaces", "cloud_init.password_wo"}
@@ -86,7 +87,7 @@ var handmade = []string{needsVolume, "name", "boot_order", "cloud_init.interface
 // Config makes a configuration up. before is the one that it follows, nil for
 // the first.
 func (r *Random) Config(before o) o {
-	config := r.object(table, "", before)
+	config := r.object(vmsettings.Table, "", before)
 	config["name"] = "random"
 	config["disks"] = r.disks(before)
 	config["network"] = r.nics(before)
@@ -117,7 +118,7 @@ func (r *Random) object(g *settings.Group, at string, before o) o {
 		}
 	}
 	for _, sub := range g.Groups {
-		if sub == disksGroup || sub == networkGroup || isRoots(sub) || slices.Contains(handmade, at+sub.Name) {
+		if sub == vmsettings.DisksGroup || sub == vmsettings.NetworkGroup || isRoots(sub) || slices.Contains(handmade, at+sub.Name) {
 			continue
 		}
 		if !r.likely() {
@@ -191,7 +192,7 @@ func (r *Random) disks(before o) o {
 		if r.IntN(2) == 0 && (!existed || slot != "scsi0") {
 			continue
 		}
-		disk := r.object(disksGroup, "disks.", nil)
+		disk := r.object(vmsettings.DisksGroup, "disks.", nil)
 		size := []float64{0.25, 1, 2}[r.IntN(3)]
 		if slot == "scsi0" {
 			size += 3
@@ -213,8 +214,8 @@ func (r *Random) disks(before o) o {
 			bound(limits)
 		}
 		bus := strings.TrimRight(slot, "0123456789")
-		for i := range disksGroup.Settings {
-			if s := &disksGroup.Settings[i]; s.Buses != nil && !slices.Contains(s.Buses, bus) {
+		for i := range vmsettings.DisksGroup.Settings {
+			if s := &vmsettings.DisksGroup.Settings[i]; s.Buses != nil && !slices.Contains(s.Buses, bus) {
 				delete(disk, s.Name)
 			}
 		}
@@ -246,7 +247,7 @@ func (r *Random) nics(before o) o {
 		if _, existed := held[slot]; r.IntN(2) == 0 && (!existed || slot != "net0") {
 			continue
 		}
-		nic := r.object(networkGroup, "network.", nil)
+		nic := r.object(vmsettings.NetworkGroup, "network.", nil)
 		if slot != "net0" && nic["bridge"] == nil {
 			nic["bridge"] = "vmbr1"
 		}
@@ -352,13 +353,13 @@ func Differences(t *testing.T, config, before o, real map[string]string) []strin
 	real = maps.Clone(real)
 	real["description"] = codec.SplitDescription(real["description"])
 	r := &settings.Reader{Values: real, Purpose: settings.Importing}
-	read := maps.Clone(settings.Fields(r.Object(table, "", nil)))
-	read[cdromGroup.Name] = r.SlotsOf(cdromGroup, nil) // An import leaves them out.
+	read := maps.Clone(settings.Fields(r.Object(vmsettings.Table, "", nil)))
+	read[vmsettings.CDROMGroup.Name] = r.SlotsOf(vmsettings.CDROMGroup, nil) // An import leaves them out.
 	must(t, r.Err())
-	found := table.Object(read)
-	given := value(t, table.Typ(), config)
+	found := vmsettings.Table.Object(read)
+	given := value(t, vmsettings.Table.Typ(), config)
 	var differences []string
-	table.EachIn(path.Empty(), given, given, found, func(s *settings.Setting, at path.Path, want, got attr.Value) {
+	vmsettings.Table.EachIn(path.Empty(), given, given, found, func(s *settings.Setting, at path.Path, want, got attr.Value) {
 		if s.Source == settings.Local || same(s, want, got) {
 			return
 		}
@@ -368,9 +369,9 @@ func Differences(t *testing.T, config, before o, real map[string]string) []strin
 		return differences
 	}
 	configuredNow := map[string]bool{}
-	table.EachIn(path.Empty(), given, given, given, func(_ *settings.Setting, at path.Path, _, _ attr.Value) { configuredNow[at.String()] = true })
-	prior := value(t, table.Typ(), before)
-	table.EachIn(path.Empty(), prior, prior, found, func(s *settings.Setting, at path.Path, _, got attr.Value) {
+	vmsettings.Table.EachIn(path.Empty(), given, given, given, func(_ *settings.Setting, at path.Path, _, _ attr.Value) { configuredNow[at.String()] = true })
+	prior := value(t, vmsettings.Table.Typ(), before)
+	vmsettings.Table.EachIn(path.Empty(), prior, prior, found, func(s *settings.Setting, at path.Path, _, got attr.Value) {
 		if s.Source != settings.Configured || s.Kept || configuredNow[at.String()] || settings.IsNull(got) || got.Equal(s.None()) || settings.TextOf(got) == settings.MethodStatic {
 			return // An address implies that it is static.
 		}
@@ -389,7 +390,7 @@ func same(s *settings.Setting, want, got attr.Value) bool {
 // leftSlots are devices that are no longer configured and still there.
 func leftSlots(config, before o, real map[string]string) []string {
 	var left []string
-	for _, g := range table.Groups {
+	for _, g := range vmsettings.Table.Groups {
 		now, _ := config[g.Name].(o)
 		then, _ := before[g.Name].(o)
 		if g.Device != "" && then != nil && now == nil && real[g.Device] != "" {
@@ -416,7 +417,7 @@ func TestRandomKnowsEverySetting(t *testing.T) {
 	note = func(at string, config o) {
 		for name, each := range config {
 			inner, isObject := each.(o)
-			if isObject && (disksGroup.Has(name) || anySlot.MatchString(name)) {
+			if isObject && (vmsettings.DisksGroup.Has(name) || anySlot.MatchString(name)) {
 				note(at, inner)
 				continue
 			}
@@ -440,5 +441,5 @@ func TestRandomKnowsEverySetting(t *testing.T) {
 			visit(sub, at+sub.Name+".")
 		}
 	}
-	visit(table, "")
+	visit(vmsettings.Table, "")
 }

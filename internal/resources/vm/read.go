@@ -8,6 +8,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
 // Read refreshes the state. A VM that is gone leaves it, once its seed is gone too; one
@@ -45,8 +46,8 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 // shownStatus tells a guest that cloud-init is still working in from one that
 // runs.
 func shownStatus(status string, d settings.Document) string {
-	if status == guests.PowerRunning && !d.Provisioned() && d.Text("wait_for") == waitCloudInit {
-		return statusInstalling
+	if status == guests.PowerRunning && !d.Provisioned() && d.Text("wait_for") == vmsettings.WaitCloudInit {
+		return vmsettings.StatusInstalling
 	}
 	return status
 }

@@ -8,10 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
-	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guests"
@@ -20,28 +18,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
-	"terraform-provider-proxmox/internal/tfbase/validators"
 )
-
-var reinstallGroup = &settings.Group{
-	Name: "reinstall", Presence: true,
-	Doc: "Reinstalls the VM in place instead of replacing it when `template`, `import_from` or `trigger` changes. **The system disk and every other disk of the " +
-		"template or the configuration that is not in `keep` lose their data.** VMID, `uid`, MAC addresses, firewall, ACLs, HA and replication stay. " +
-		"See [Rolling out a new image](../guides/rolling-out-a-new-image.md).",
-	Settings: []settings.Setting{
-		{
-			Name: "keep", Source: settings.Local, Absent: types.SetNull(types.StringType),
-			Form: settings.TextSet{Spelling: settings.BlankList, Validators: []validator.Set{setvalidator.ValueStringsAre(validators.Slot(guestconfig.DiskSlots))}},
-			Doc:  "The disks that keep their data, such as `[\"scsi1\"]`.",
-		},
-		{
-			Name: "trigger", Source: settings.Local, Form: settings.Text{},
-			Doc: "Any text. Changing it reinstalls the VM, except in the apply that adds `reinstall`.",
-		},
-	},
-}
 
 // reinstallationName is the attribute that says what a reinstall does to each disk.
 const reinstallationName = "reinstallation"
@@ -53,11 +33,11 @@ const (
 )
 
 func keptDisks(d settings.Document) []string {
-	return settings.ItemsOf(settings.Fields(d.Values[reinstallGroup.Name])["keep"])
+	return settings.ItemsOf(settings.Fields(d.Values[vmsettings.ReinstallGroup.Name])["keep"])
 }
 
 func triggerOf(d settings.Document) attr.Value {
-	return settings.Fields(d.Values[reinstallGroup.Name])["trigger"]
+	return settings.Fields(d.Values[vmsettings.ReinstallGroup.Name])["trigger"]
 }
 
 // privateReinstall holds a [reinstallNote].
@@ -99,7 +79,7 @@ func loadReinstalls(ctx context.Context, private tfbase.PrivateReader, diags *di
 // decide compares what the VM is to be created from with what it was. Only a finished VM with
 // reinstall is reinstalled, and one whose source is unknown since an import only by its trigger.
 func (r *reinstalls) decide(config, plan, state settings.Document) {
-	if settings.IsNull(config.Values[reinstallGroup.Name]) || !state.Provisioned() {
+	if settings.IsNull(config.Values[vmsettings.ReinstallGroup.Name]) || !state.Provisioned() {
 		return
 	}
 	compare := func(want, had attr.Value) {
@@ -131,7 +111,7 @@ func (r *reinstalls) hasSwapped(plan settings.Document) bool {
 
 // inPlace reports whether another template or image reinstalls the VM, and does not replace it.
 func (d *vmDraft) inPlace() bool {
-	return !settings.IsNull(d.Config.Values[reinstallGroup.Name]) && d.State.Provisioned()
+	return !settings.IsNull(d.Config.Values[vmsettings.ReinstallGroup.Name]) && d.State.Provisioned()
 }
 
 // addsReinstall reports whether the state of an imported VM has to take note of reinstall, so that
@@ -143,7 +123,7 @@ func (d *vmDraft) planReinstall(ctx context.Context) {
 	r := &d.reinstalls
 	r.decide(d.Config, d.Plan, d.State)
 	d.Rebuilds = len(d.Replaces) == 0 && (r.wanted || r.possible || r.unfinished)
-	here, vmid := settings.At(reinstallGroup.Name), d.State.Integer("vmid")
+	here, vmid := settings.At(vmsettings.ReinstallGroup.Name), d.State.Integer("vmid")
 	switch {
 	case !d.Rebuilds:
 		return
@@ -210,9 +190,9 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 			return false
 		}
 	}
-	d.sourcesKnown = !isUnknown(d.Plan.Values["template"]) && !isUnknown(d.Config.Values["disks"]) && !isUnknown(d.Config.Values[reinstallGroup.Name]) &&
+	d.sourcesKnown = !isUnknown(d.Plan.Values["template"]) && !isUnknown(d.Config.Values["disks"]) && !isUnknown(d.Config.Values[vmsettings.ReinstallGroup.Name]) &&
 		!slices.Contains(slices.Collect(maps.Values(configuredImages(d.Config))), "") && !slices.Contains(keptDisks(d.Plan), "") &&
-		!isUnknown(settings.Fields(d.Plan.Values[reinstallGroup.Name])["keep"])
+		!isUnknown(settings.Fields(d.Plan.Values[vmsettings.ReinstallGroup.Name])["keep"])
 	d.reinstallFrom, err = reinstallTemplate(ctx, d.Client, d.Config, d.Plan)
 	if errors.Is(err, errNoGuest) && d.Client.Templates().VMIDRange().Contains(d.Plan.Integer("template")) {
 		d.sourcesKnown, err = false, nil // This run may create it.
@@ -234,7 +214,7 @@ func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
 		return
 	}
 	reject := func(cause, remedy string) {
-		d.Diags.AddAttributeError(settings.At(reinstallGroup.Name), fmt.Sprintf("Cannot reinstall VM %d: %s", d.vm.VMID, cause), remedy)
+		d.Diags.AddAttributeError(settings.At(vmsettings.ReinstallGroup.Name), fmt.Sprintf("Cannot reinstall VM %d: %s", d.vm.VMID, cause), remedy)
 	}
 	boot, _ := d.vm.BootDisk()
 	switch template := d.reinstallFrom; {

@@ -1,6 +1,8 @@
 // Package vm is proxmox_vm, a virtual machine: cloned from a template, or made of images.
 package vm
 
+//go:generate go test . -run ^TestGuide$ -update
+
 import (
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	tflist "github.com/hashicorp/terraform-plugin-framework/list"
@@ -9,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -36,15 +39,12 @@ func NewDataSource() datasource.DataSource { return guests.NewDataSource(kind) }
 var kind = &guests.Kind{
 	Kind:           guestconfig.KindVM,
 	NameAttribute:  "name",
-	Birthmark:      birthmark,
-	Table:          table,
-	Network:        networkGroup,
-	MAC:            nicMAC{}.Get,
+	Birthmark:      vmsettings.Birthmark,
+	Table:          vmsettings.Table,
+	Network:        vmsettings.NetworkGroup,
+	MAC:            vmsettings.NICMAC{}.Get,
 	Clones:         func(settings.Document) bool { return true },
 	Content:        "images",
 	Addresses:      findAddresses,
 	AddressSources: addressSources,
 }
-
-// birthmark is what a VM without a marker is known by.
-const birthmark = "SMBIOS UUID and creation time"

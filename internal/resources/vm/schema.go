@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase/computed"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
@@ -19,7 +20,7 @@ import (
 // Schema describes the resource: the settings of the table, and what is no
 // setting of the guest's.
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
-	attributes := table.Attributes()
+	attributes := vmsettings.Table.Attributes()
 	maps.Copy(attributes, guests.Attributes(guests.Words{
 		Kind: "VM", Made: "created, configured, started and waited for", MadeOn: "the provider's `defaults.node`, else the template's node",
 		Moves: "live if possible, together with its local volumes",

@@ -6,11 +6,14 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/seedconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -94,7 +97,7 @@ func (a *vmApply) seedSlot(config *guestconfig.Config) string {
 	for _, slot := range cloudInitSlots {
 		_, configured := images[slot]
 		_, isDisk := settings.Entries(a.Config.Values["disks"])[slot]
-		if drive, exists := drives[slot]; !configured && !isDisk && (config.Wanted(slot) == "" || exists && drive.Volume == noMedium) {
+		if drive, exists := drives[slot]; !configured && !isDisk && (config.Wanted(slot) == "" || exists && drive.Volume == vmsettings.NoMedium) {
 			return slot
 		}
 	}
@@ -133,7 +136,7 @@ func newMAC() string {
 func (a *vmApply) attachSeed(real, now map[string]string) (err error) {
 	slot := a.seed.heldSlot
 	if now[slot] == real[slot] && a.isOwnSeed(mediumIn(real[slot])) {
-		now[slot] = emptyDrive
+		now[slot] = vmsettings.EmptyDrive
 	}
 	if a.seed.wanted == nil {
 		return nil
@@ -143,12 +146,12 @@ func (a *vmApply) attachSeed(real, now map[string]string) (err error) {
 		now[slot] = real[slot]
 		return nil
 	}
-	now[slot], err = medium{}.Put("", volid)
+	now[slot], err = vmsettings.Medium{}.Put("", volid)
 	return err
 }
 
 func mediumIn(drive string) string {
-	volume, _ := medium{}.Get(drive)
+	volume, _ := vmsettings.Medium{}.Get(drive)
 	return volume
 }
 
@@ -229,4 +232,70 @@ func (a *vmApply) saveSeed(ctx context.Context, state settings.Document) {
 		}
 	}
 	state.Values["seed"] = seedValue(ctx, state, planned, a.Diags)
+}
+
+// restoreTimeout bounds putting a seed back, which also happens after the update timed out.
+const restoreTimeout = 20 * time.Second
+
+// reach brings the VM to its pool and node. A seed that was ejected for a migration is put
+// back if that fails.
+func (a *vmApply) reach(ctx context.Context) (*guestconfig.Config, error) {
+	if !a.Moves() {
+		return a.Reach(ctx, a.landing())
+	}
+	ejected, err := a.ejectSeed(ctx)
+	source := a.Guest.Node
+	var config *guestconfig.Config
+	if err == nil {
+		config, err = a.Reach(ctx, a.landing())
+	}
+	if err != nil && len(ejected) > 0 {
+		a.restoreSeed(ctx, source, ejected)
+	}
+	return config, err
+}
+
+// ejectSeed takes the VM's seed out of its drive where it is to be uploaded again on the
+// target node: PVE migrates no VM that has a local ISO image. It returns what the drives
+// had, by slot.
+func (a *vmApply) ejectSeed(ctx context.Context) (map[string]string, error) {
+	if planned, ok := seedOf(ctx, a.Plan.Values["seed"], a.Diags); ok && !planned.VolumeID.IsUnknown() {
+		return nil, nil
+	}
+	ejected := map[string]string{}
+	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		update := proxmox.ConfigUpdate{Set: map[string]string{}}
+		for slot, value := range config.Current {
+			if guestconfig.DiskSlots.Has(slot) && a.isOwnSeed(mediumIn(value)) {
+				update.Set[slot], ejected[slot] = vmsettings.EmptyDrive, value
+			}
+		}
+		for slot, value := range config.Pending {
+			if update.Set[slot] == "" && a.isOwnSeed(mediumIn(value)) {
+				update.Revert, ejected[slot] = append(update.Revert, slot), value
+			}
+		}
+		return update, nil
+	})
+	if err != nil {
+		err = fmt.Errorf("eject the seed to migrate the VM: %w", err)
+	}
+	return ejected, err
+}
+
+// restoreSeed fills the drives again that are still empty, if the VM is still on the node
+// that has the seed.
+func (a *vmApply) restoreSeed(ctx context.Context, source string, ejected map[string]string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), restoreTimeout)
+	defer cancel()
+	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		update := proxmox.ConfigUpdate{Set: map[string]string{}}
+		for slot, value := range ejected {
+			if now := config.Wanted(slot); config.Node == source && (now == "" || mediumIn(now) == vmsettings.NoMedium) {
+				update.Set[slot] = value
+			}
+		}
+		return update, nil
+	})
+	explain.AddWarning(a.Diags, "reinsert the seed after the failed migration; the next apply does that", err)
 }

@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/seedconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -76,7 +77,7 @@ func checkDrives(ctx context.Context, f *guests.Refresh, state settings.Document
 	drives := settings.Entries(state.Values["cdrom"])
 	for _, slot := range slices.Sorted(maps.Keys(drives)) {
 		volid := settings.TextOf(settings.Fields(drives[slot])["volume_id"])
-		if volid == "" || volid == noMedium {
+		if volid == "" || volid == vmsettings.NoMedium {
 			continue
 		}
 		size, err := seedconfig.Size(ctx, f.Client, f.Look.Node, volid)
@@ -92,7 +93,7 @@ func checkDrives(ctx context.Context, f *guests.Refresh, state settings.Document
 // findSeed finds the seed of an imported guest. What is in it cannot be read,
 // but its name tells: an unchanged configuration uploads nothing.
 func findSeed(ctx context.Context, f *guests.Refresh, state settings.Document, values map[string]string) {
-	for _, slot := range cdromGroup.Slots.Found(values) {
+	for _, slot := range vmsettings.CDROMGroup.Slots.Found(values) {
 		name, ok := seedconfig.ParseName(mediumIn(values[slot]))
 		if !ok || name.UID != f.Guest.UID {
 			continue
@@ -105,11 +106,11 @@ func findSeed(ctx context.Context, f *guests.Refresh, state settings.Document, v
 		found.Storage = types.StringValue(name.Storage)
 		found.Settle(name, "", size)
 		state.Values["seed"] = seedValue(ctx, state, found, f.Diags)
-		drives := settings.Entries(state.Values[cdromGroup.Name])
+		drives := settings.Entries(state.Values[vmsettings.CDROMGroup.Name])
 		delete(drives, slot)
-		state.Values[cdromGroup.Name] = cdromGroup.Mapping(drives)
+		state.Values[vmsettings.CDROMGroup.Name] = vmsettings.CDROMGroup.Mapping(drives)
 		// What the template brought has no drive any more, and cannot be configured beside a seed.
-		state.Values[cloudInitGroup.Name] = types.ObjectNull(cloudInitGroup.ObjectType().AttrTypes)
+		state.Values[vmsettings.CloudInitGroup.Name] = types.ObjectNull(vmsettings.CloudInitGroup.ObjectType().AttrTypes)
 		return
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
 // ModifyPlan decides what the plan holds. Another image, or another disk, is another
@@ -76,7 +77,7 @@ func (d *vmDraft) fillTemplate(ctx context.Context) {
 	}
 	d.Look(ctx)
 	if !d.Imported && drivePlaceIn(d.Plan).differsFrom(drivePlaceIn(d.State)) {
-		d.Replaces.Append(settings.At(cloudInitGroup.Name))
+		d.Replaces.Append(settings.At(vmsettings.CloudInitGroup.Name))
 	}
 	for _, g := range templateTable.Groups {
 		if g.Volume != nil && d.remakes(g) {

@@ -13,16 +13,17 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase/computed"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // templateTable has the settings of a VM that its clones inherit, and what its disks are
 // made from.
-var templateTable = unfilled(table.Without(func(s *settings.Setting) bool {
-	return s.IsDerived() || s.Name == "host_device" || s.Name == heldName ||
-		s.Source == settings.Local && !slices.Contains([]string{"import_from", "unknown_disks", "password_wo_version", driveSlotName, driveStorageName}, s.Name)
-}, "on_boot", startupGroup.Name, migrationGroup.Name))
+var templateTable = unfilled(vmsettings.Table.Without(func(s *settings.Setting) bool {
+	return s.IsDerived() || s.Name == "host_device" || s.Name == vmsettings.HeldName ||
+		s.Source == settings.Local && !slices.Contains([]string{"import_from", "unknown_disks", "password_wo_version", vmsettings.DriveSlotName, vmsettings.DriveStorageName}, s.Name)
+}, "on_boot", vmsettings.StartupGroup.Name, vmsettings.MigrationGroup.Name))
 
 // unfilled has a table report nothing that is not configured.
 func unfilled(g *settings.Group) *settings.Group {
@@ -37,7 +38,7 @@ func unfilled(g *settings.Group) *settings.Group {
 
 // templateKind is that of VMs, with fewer settings.
 var templateKind = &guests.Kind{
-	Kind: guestconfig.KindVM, NameAttribute: "name", Birthmark: birthmark, Table: templateTable, Network: networkGroup, MAC: nicMAC{}.Get, Content: "images",
+	Kind: guestconfig.KindVM, NameAttribute: "name", Birthmark: vmsettings.Birthmark, Table: templateTable, Network: vmsettings.NetworkGroup, MAC: vmsettings.NICMAC{}.Get, Content: "images",
 }
 
 // Schema describes the resource.

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
 // unknown stands for a value that is known after apply, in o.
@@ -137,7 +138,7 @@ func named(value, pattern any) any {
 	}
 	some := o{}
 	for name := range all {
-		if disksGroup.Has(name) || networkGroup.Has(name) {
+		if vmsettings.DisksGroup.Has(name) || vmsettings.NetworkGroup.Has(name) {
 			some[name] = named(all[name], names[name])
 		}
 	}
@@ -249,7 +250,7 @@ func TestPlanner(t *testing.T) {
 				state = test.state
 			}
 			p := settings.Planner{Applied: test.applied, KeepLocal: test.keepLocal}
-			got := p.Object(table, path.Empty(), value(t, table.Typ(), test.config), value(t, table.Typ(), state))
+			got := p.Object(vmsettings.Table, path.Empty(), value(t, vmsettings.Table.Typ(), test.config), value(t, vmsettings.Table.Typ(), state))
 			want(t, got, test.want)
 		})
 	}
@@ -268,7 +269,7 @@ var guest = map[string]string{
 func TestReaderImports(t *testing.T) {
 	t.Parallel()
 	r := &settings.Reader{Values: guest, Purpose: settings.Importing}
-	got := r.Object(table, "", nil)
+	got := r.Object(vmsettings.Table, "", nil)
 	must(t, r.Err())
 	want(t, got, o{
 		"name": "web", "description": "words", "on_boot": true, "wait_for": "none",
@@ -304,7 +305,7 @@ func TestReaderRefreshes(t *testing.T) {
 		"network": o{"net0": o{"mac_address": "bc:24:11:00:00:01", "vlan": 10}},
 	}
 	r := &settings.Reader{Values: guest, Purpose: settings.Refreshing}
-	got := r.Object(table, "", value(t, table.Typ(), state))
+	got := r.Object(vmsettings.Table, "", value(t, vmsettings.Table.Typ(), state))
 	want(t, got, o{
 		"name": "web", "description": "words ", "wait_for": "agent", "cloud_init": nil,
 		"tags":    `tftypes.Set[tftypes.String]<tftypes.String<"b">, tftypes.String<"a">>`,
@@ -318,11 +319,11 @@ func TestReaderKeepsEmpty(t *testing.T) {
 	t.Parallel()
 	state := o{"name": "web", "description": "", "tags": []string{}, "disks": o{}}
 	r := &settings.Reader{Values: map[string]string{"name": "web"}, Purpose: settings.Refreshing}
-	got := r.Object(table, "", value(t, table.Typ(), state))
+	got := r.Object(vmsettings.Table, "", value(t, vmsettings.Table.Typ(), state))
 	want(t, got, o{"description": "", "tags": `tftypes.Set[tftypes.String]<>`, "disks": o{}})
 
 	r = &settings.Reader{Values: map[string]string{"name": "web"}, Purpose: settings.Refreshing}
-	got = r.Object(table, "", value(t, table.Typ(), o{"name": "web", "disks": o{}}))
+	got = r.Object(vmsettings.Table, "", value(t, vmsettings.Table.Typ(), o{"name": "web", "disks": o{}}))
 	want(t, got, o{"description": nil, "tags": nil})
 }
 
@@ -330,7 +331,7 @@ func TestReaderKeepsEmpty(t *testing.T) {
 func TestReaderKnowsBlanks(t *testing.T) {
 	t.Parallel()
 	r := &settings.Reader{Values: map[string]string{"name": "web", "tags": " ", "ciuser": " "}, Purpose: settings.Importing}
-	want(t, r.Object(table, "", nil), o{"tags": nil, "cloud_init": nil})
+	want(t, r.Object(vmsettings.Table, "", nil), o{"tags": nil, "cloud_init": nil})
 }
 
 func TestReaderSettles(t *testing.T) {
@@ -340,7 +341,7 @@ func TestReaderSettles(t *testing.T) {
 		"disks": unknown{}, "network": o{"net0": o{"bridge": "vmbr7", "mac_address": unknown{}}},
 	}
 	r := &settings.Reader{Values: guest, Purpose: settings.Settling}
-	got := r.Object(table, "", value(t, table.Typ(), plan))
+	got := r.Object(vmsettings.Table, "", value(t, vmsettings.Table.Typ(), plan))
 	want(t, got, o{
 		"description": "words", "cpu": o{"cores": num("8"), "sockets": num("1"), "type": "host"},
 		"network": o{"net0": o{"bridge": "vmbr7", "mac_address": "BC:24:11:00:00:01"}},
@@ -352,7 +353,7 @@ func TestReaderSettles(t *testing.T) {
 
 	// Interrupted before anything could be read: everything is known all the same.
 	r = &settings.Reader{Purpose: settings.Settling}
-	got = r.Object(table, "", value(t, table.Typ(), plan))
+	got = r.Object(vmsettings.Table, "", value(t, vmsettings.Table.Typ(), plan))
 	raw, err := got.ToTerraformValue(t.Context())
 	must(t, err)
 	if !raw.IsFullyKnown() {

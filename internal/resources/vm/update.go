@@ -6,6 +6,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
 // Update changes the VM in place, or finishes one that an earlier run did not finish.
@@ -73,12 +74,12 @@ func (a *vmApply) wait(ctx context.Context) error {
 		return nil
 	}
 	switch a.Plan.Text("wait_for") {
-	case waitAgent:
+	case vmsettings.WaitAgent:
 		return a.Poll(ctx, "the guest agent", func() (bool, error) {
 			err := a.Client.VMs.AgentPing(ctx, a.Guest.Node, a.Guest.VMID)
 			return err == nil, err
 		})
-	case waitCloudInit:
+	case vmsettings.WaitCloudInit:
 		return a.Poll(ctx, "cloud-init in the guest", func() (bool, error) {
 			return a.Client.VMs.CloudInitDone(ctx, a.Guest.Node, a.Guest.VMID)
 		})

@@ -3,47 +3,18 @@ package vm
 import (
 	"slices"
 
-	"github.com/hashicorp/terraform-plugin-framework/attr"
-
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/privileges"
-	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase"
 )
-
-// What the table's rows need of the token.
-var (
-	hardware = settings.Use{Capability: "vm.hardware", Action: "set the VM's hardware"}
-	images   = settings.Use{Capability: "vm.cdrom", Action: "insert images into the VM's CD-ROM drives", Object: "iso", Name: func(drive map[string]attr.Value) string {
-		storage, _, _ := codec.SplitVolID(settings.TextOf(drive["volume_id"]))
-		return storage
-	}}
-	// The node's hardware source of random numbers is nobody's without a privilege of its own.
-	nodesRandomness = settings.Use{Capability: "vm.hwrng", Action: "give the VM the node's hardware RNG", If: says("source", "/dev/hwrng")}
-	waitUses        = []settings.Use{
-		{Capability: "vm.addresses", Action: "wait for the VM's agent", If: says("wait_for", waitAgent, waitCloudInit, guests.WaitAddresses)},
-		{Capability: "vm.cloud-init-status", Action: "wait for cloud-init", If: says("wait_for", waitCloudInit)},
-	}
-)
-
-// mapped is a device of one of the cluster's resource mappings.
-func mapped(capability, action, object string) settings.Use {
-	return settings.Use{Capability: capability, Action: action, Object: object, Name: func(device map[string]attr.Value) string { return settings.TextOf(device["mapping"]) }}
-}
-
-// says tells devices of which an attribute is one of some words.
-func says(attribute string, words ...string) func(map[string]attr.Value) bool {
-	return func(device map[string]attr.Value) bool {
-		return slices.Contains(words, settings.TextOf(device[attribute]))
-	}
-}
 
 // uses are what the plan takes beside the settings of the table: a seed's drive, and the
 // one through which PVE passes what is configured in cloud_init; a migration.
 func (d *vmDraft) uses() []tfbase.Use {
 	var uses []tfbase.Use
-	if drive, seen := d.cloudInitDrive(); seen && drive == "" && !settings.IsNull(d.Config.Values[cloudInitGroup.Name]) || movesCloudInitDrive(d.Config, d.State) {
+	if drive, seen := d.cloudInitDrive(); seen && drive == "" && !settings.IsNull(d.Config.Values[vmsettings.CloudInitGroup.Name]) || movesCloudInitDrive(d.Config, d.State) {
 		uses = append(uses, tfbase.Use{Capability: "vm.cloud-init", Action: "add a cloud-init drive"})
 	}
 	if image := settings.Fields(d.Plan.Values["seed"])["volume_id"]; image != nil && image.IsUnknown() {
@@ -64,7 +35,7 @@ func (d *vmDraft) usesOfInherited() []tfbase.Use {
 		return nil
 	}
 	var uses []tfbase.Use
-	for _, g := range []*settings.Group{usbGroup, pciGroup, virtiofsGroup} {
+	for _, g := range []*settings.Group{vmsettings.USBGroup, vmsettings.PCIGroup, vmsettings.VirtiofsGroup} {
 		use := g.Uses[len(g.Uses)-1]
 		for _, device := range settings.Entries(settings.Fields(d.Has)[g.Name]) {
 			if name := use.Name(settings.Fields(device)); name != "" {

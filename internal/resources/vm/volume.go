@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
 // volume is a device that is configured and has a volume: a disk, the EFI
@@ -25,8 +26,8 @@ type volume struct {
 // volumes are the configured ones, in order of their slots.
 func (a *vmApply) volumes() []volume {
 	var all []volume
-	planned := settings.Entries(a.Plan.Values[disksGroup.Name])
-	for slot, config := range settings.Entries(a.Config.Values[disksGroup.Name]) {
+	planned := settings.Entries(a.Plan.Values[vmsettings.DisksGroup.Name])
+	for slot, config := range settings.Entries(a.Config.Values[vmsettings.DisksGroup.Name]) {
 		all = append(all, volume{slot, settings.Fields(config), settings.Fields(planned[slot])})
 	}
 	for _, g := range volumeGroups {
@@ -44,7 +45,7 @@ func (a *vmApply) volumes() []volume {
 }
 
 // volumeGroups are the devices beside the disks that have a volume.
-var volumeGroups = []*settings.Group{efiGroup, tpmGroup}
+var volumeGroups = []*settings.Group{vmsettings.EFIGroup, vmsettings.TPMGroup}
 
 // move is a volume that is to be on another storage, or in another format; what
 // is empty stays as it is.
@@ -98,7 +99,7 @@ func (a *vmApply) newVolume(config *guestconfig.Config, slot string, planned map
 // destroyedSlots are the devices that are no longer configured and whose volume
 // is to go with them. Another guest's volume and a device of the node are only detached.
 func (a *vmApply) destroyedSlots() []string {
-	held := settings.Entries(a.State.Values[disksGroup.Name])
+	held := settings.Entries(a.State.Values[vmsettings.DisksGroup.Name])
 	return slices.DeleteFunc(removedVolumes(a.Applied, a.Config), func(slot string) bool {
 		state := held[slot]
 		for _, g := range volumeGroups {
@@ -107,7 +108,7 @@ func (a *vmApply) destroyedSlots() []string {
 			}
 		}
 		device := settings.TextOf(settings.Entries(a.State.Values["devices"])[slot])
-		return !guests.DestroysOnRemoval(state) || isHostDevice(device) || codec.IsForeign(codec.VolumeIn(device), a.Guest.VMID)
+		return !guests.DestroysOnRemoval(state) || vmsettings.IsHostDevice(device) || codec.IsForeign(codec.VolumeIn(device), a.Guest.VMID)
 	})
 }
 
@@ -148,7 +149,7 @@ func (a *vmApply) liftsProtection() bool {
 // removedDrives are the removed volumes and CD-ROM drives: PVE keeps both where
 // a VM is protected.
 func removedDrives(applied settings.Applied, config, state settings.Document) []string {
-	slots := append(removedVolumes(applied, config), guests.Removed(cdromGroup.Name, applied, config)...)
+	slots := append(removedVolumes(applied, config), guests.Removed(vmsettings.CDROMGroup.Name, applied, config)...)
 	if movesCloudInitDrive(config, state) {
 		slots = append(slots, heldDrive(state).slot)
 	}
@@ -158,7 +159,7 @@ func removedDrives(applied settings.Applied, config, state settings.Document) []
 // removedVolumes are the slots of volumes that were applied and are no longer
 // configured, the first one first.
 func removedVolumes(applied settings.Applied, config settings.Document) []string {
-	slots := guests.Removed(disksGroup.Name, applied, config)
+	slots := guests.Removed(vmsettings.DisksGroup.Name, applied, config)
 	for _, g := range volumeGroups {
 		if settings.IsNull(config.Values[g.Name]) && applied.Has(settings.At(g.Name)) {
 			slots = append(slots, g.Device)

@@ -1,4 +1,4 @@
-package vm
+package vmsettings
 
 import "terraform-provider-proxmox/internal/proxmox/codec"
 
@@ -24,15 +24,16 @@ func (nicModel) Put(value, text string) (string, error) {
 
 // Drop returns to the model that a new device gets; PVE knows no device
 // without one.
-func (p nicModel) Drop(value string) (string, error) { return p.Put(value, defaultModel) }
+func (p nicModel) Drop(value string) (string, error) { return p.Put(value, DefaultModel) }
 
 func (nicModel) Properties() []string { return []string{"model"} }
 
-// nicMAC is the address of a network device, which PVE writes as the value of
+// NICMAC is the address of a network device, which PVE writes as the value of
 // its model.
-type nicMAC struct{}
+type NICMAC struct{}
 
-func (nicMAC) Get(value string) (string, bool) {
+// Get implements [settings.Place].
+func (NICMAC) Get(value string) (string, bool) {
 	nic, err := codec.ParseNIC(value)
 	if err != nil || nic.MAC == nil {
 		return "", false
@@ -40,7 +41,8 @@ func (nicMAC) Get(value string) (string, bool) {
 	return *nic.MAC, true
 }
 
-func (nicMAC) Put(value, text string) (string, error) {
+// Put implements [settings.Place].
+func (NICMAC) Put(value, text string) (string, error) {
 	nic, err := codec.ParseNIC(value)
 	if err != nil {
 		return "", err
@@ -50,9 +52,10 @@ func (nicMAC) Put(value, text string) (string, error) {
 
 // Drop keeps the address: a device always has one, and losing it would make a
 // guest's system see a new device.
-func (nicMAC) Drop(value string) (string, error) { return value, nil }
+func (NICMAC) Drop(value string) (string, error) { return value, nil }
 
-func (nicMAC) Properties() []string { return []string{"macaddr"} }
+// Properties implements [settings.Place].
+func (NICMAC) Properties() []string { return []string{"macaddr"} }
 
 // volumeStorage is the storage that holds a disk. It is read only: a volume is
 // not moved by writing another storage into the configuration.

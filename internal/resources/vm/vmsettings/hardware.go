@@ -1,4 +1,4 @@
-package vm
+package vmsettings
 
 import (
 	"regexp"
@@ -16,7 +16,8 @@ import (
 
 var agentSwitch = settings.Prop{Name: "enabled", Bare: true, Off: "0"}
 
-var agentGroup = &settings.Group{
+// AgentGroup is the attribute for the QEMU guest agent.
+var AgentGroup = &settings.Group{
 	Name: "agent",
 	Doc:  "The QEMU guest agent, which reports the VM's IP addresses. It is optional: without it, `addresses` contains the configured ones.",
 	Settings: []settings.Setting{
@@ -41,10 +42,12 @@ var agentGroup = &settings.Group{
 	},
 }
 
-var startupGroup = guests.StartupGroup("VM", "Changing this requires `Sys.Modify` on `/`.",
+// StartupGroup is the attribute for the start order.
+var StartupGroup = guests.StartupGroup("VM", "Changing this requires `Sys.Modify` on `/`.",
 	settings.Use{Capability: "vm.startup-order", Action: "set the VM's startup order"})
 
-var migrationGroup = &settings.Group{
+// MigrationGroup is the attribute for live migration.
+var MigrationGroup = &settings.Group{
 	Name: "migration",
 	Doc:  "Limits for live migration.",
 	Settings: []settings.Setting{
@@ -90,7 +93,8 @@ var machineGroup = &settings.Group{
 
 var machineType = regexp.MustCompile(`^(pc|pc(-i440fx)?-\d+(\.\d+)+(\+pve\d+)?(\.pxe)?|q35|pc-q35-\d+(\.\d+)+(\+pve\d+)?(\.pxe)?|virt(-\d+(\.\d+)+)?(\+pve\d+)?)$`)
 
-const smbiosKey = "smbios1"
+// SMBIOSKey is PVE's key of the SMBIOS settings.
+const SMBIOSKey = "smbios1"
 
 var smbiosGroup = &settings.Group{
 	Name: "smbios", Uses: []settings.Use{hardware},
@@ -108,7 +112,7 @@ var smbiosGroup = &settings.Group{
 		smbiosSetting("sku", "The SKU number."),
 		smbiosSetting("family", "The product's family."),
 		{
-			Name: "uuid", Source: settings.Reported, Key: smbiosKey, Place: settings.Prop{Name: "uuid"}, Form: settings.Text{},
+			Name: "uuid", Source: settings.Reported, Key: SMBIOSKey, Place: settings.Prop{Name: "uuid"}, Form: settings.Text{},
 			Doc: "The SMBIOS UUID.",
 		},
 	},
@@ -116,7 +120,7 @@ var smbiosGroup = &settings.Group{
 
 func smbiosSetting(name, doc string) settings.Setting {
 	return settings.Setting{
-		Name: name, Key: smbiosKey, Place: smbiosText{settings.Prop{Name: name}}, Doc: doc,
+		Name: name, Key: SMBIOSKey, Place: smbiosText{settings.Prop{Name: name}}, Doc: doc,
 		Form: settings.Text{Validators: []validator.String{stringvalidator.LengthBetween(1, 64)}},
 	}
 }
@@ -190,17 +194,19 @@ var watchdogGroup = &settings.Group{
 	},
 }
 
-var serialGroup = &settings.Group{
+// SerialGroup is the attribute for serial ports.
+var SerialGroup = &settings.Group{
 	Name: "serial", Slots: settings.Numbered("serial"), InDevices: true, Uses: []settings.Use{hardware},
 	Doc: "The serial ports, by slot (`serial0` to `serial3`). Slots that are not listed are left unchanged.",
 	Settings: []settings.Setting{{
-		Name: "device", Place: serialDevice{}, Absent: types.StringValue(serialSocket), Root: func(value string) bool { return value != serialSocket },
+		Name: "device", Place: serialDevice{}, Absent: types.StringValue(SerialSocket), Root: func(value string) bool { return value != SerialSocket },
 		Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^(socket|/dev/[^,]+)$`), "is socket or a device such as /dev/ttyS0")}},
 		Doc:  "`socket`, for `qm terminal` and the web console, or a host device such as `/dev/ttyS0`.",
 	}},
 }
 
-var usbGroup = &settings.Group{
+// USBGroup is the attribute for USB devices.
+var USBGroup = &settings.Group{
 	Name: "usb", Slots: settings.Numbered("usb"), Live: settings.HotplugUSB, InDevices: true,
 	Uses: []settings.Use{hardware, mapped("vm.usb", "give the VM USB devices", "usb")},
 	Doc:  "USB passthrough devices, by slot (`usb0` to `usb13`). Slots that are not listed are left unchanged.",
@@ -228,7 +234,8 @@ var (
 	pciID       = stringvalidator.RegexMatches(regexp.MustCompile(`^0x[0-9A-Fa-f]{4}$`), "is a number such as 0x10de")
 )
 
-var pciGroup = &settings.Group{
+// PCIGroup is the attribute for PCI passthrough devices.
+var PCIGroup = &settings.Group{
 	Name: "pci", Slots: settings.Numbered("hostpci"), InDevices: true,
 	Uses: []settings.Use{hardware, mapped("vm.pci", "give the VM PCI devices", "pci")},
 	Doc:  "PCI passthrough devices, by slot (`hostpci0` to `hostpci15`). Slots that are not listed are left unchanged.",
@@ -285,7 +292,8 @@ func pciSetting(name, property, doc string) settings.Setting {
 	return settings.Setting{Name: name, Place: settings.Prop{Name: property}, Form: settings.Text{Fold: strings.ToLower, Validators: []validator.String{pciID}}, Doc: doc}
 }
 
-var virtiofsGroup = &settings.Group{
+// VirtiofsGroup is the attribute for virtiofs shares.
+var VirtiofsGroup = &settings.Group{
 	Name: "virtiofs", Slots: settings.Numbered("virtiofs"), InDevices: true,
 	Uses: []settings.Use{mapped("vm.virtiofs", "share directories with the VM", "dir")},
 	Doc:  "Directories of the node that are shared with the VM through virtiofs, by slot (`virtiofs0` to `virtiofs9`). Slots that are not listed are left unchanged.",
@@ -313,7 +321,8 @@ var virtiofsGroup = &settings.Group{
 	},
 }
 
-var efiGroup = &settings.Group{
+// EFIGroup is the attribute for the EFI disk.
+var EFIGroup = &settings.Group{
 	Name: "efi_disk", Device: "efidisk0", InDevices: true, Volume: isDisk,
 	Doc: "The EFI disk, which stores the UEFI variables for `bios = \"ovmf\"`. It is created if the template has none.",
 	Settings: []settings.Setting{
@@ -329,7 +338,8 @@ var efiGroup = &settings.Group{
 	},
 }
 
-var tpmGroup = &settings.Group{
+// TPMGroup is the attribute for the TPM state.
+var TPMGroup = &settings.Group{
 	Name: "tpm", Device: "tpmstate0", InDevices: true, Volume: isDisk,
 	Doc: "The TPM state disk. It is created if the template has none.",
 	Settings: []settings.Setting{

@@ -4,65 +4,19 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/path"
-	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
-
-// emptyDrive is a CD-ROM drive without a medium.
-const emptyDrive = "none,media=cdrom"
-
-// noMedium is the volume of an empty drive.
-const noMedium = "none"
-
-var imageForm = regexp.MustCompile(`^(none|[A-Za-z][A-Za-z0-9._-]*:iso/[^/,]+\.(?i:iso|img))$`)
-
-// cdromGroup holds configured drives only: a seed's and the template's own are
-// not in it.
-var cdromGroup = &settings.Group{
-	Name: "cdrom", Slots: &settings.Slots{Names: guestconfig.DiskSlots, Holds: isDrive}, InDevices: true, Uses: []settings.Use{images},
-	Doc: "CD-ROM drives, by slot (`ide2`, `sata0`, `scsi2` …). The image can change while the VM runs; adding or removing a drive needs a reboot. " +
-		"A drive configured in the slot of PVE's cloud-init drive replaces that, unless `cloud_init` is set.",
-	Settings: []settings.Setting{{
-		Name: "volume_id", Source: settings.Required, Place: medium{}, Live: settings.AtOnce,
-		Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(imageForm, "is the volume id of an ISO image, such as local:iso/debian.iso, or none")}},
-		Doc:  "The image, such as `local:iso/debian.iso` or the `volume_id` of a `proxmox_seed_iso`; `none` leaves the drive empty.",
-	}},
-}
-
-// isDrive reports whether a value is a CD-ROM drive that is not PVE's own for cloud-init.
-func isDrive(value string) bool {
-	drive, err := codec.ParseDisk(value)
-	return err == nil && drive.IsCDROM() && !drive.IsCloudInit()
-}
-
-// medium is the volume in a CD-ROM drive.
-type medium struct{}
-
-func (medium) Get(value string) (string, bool) {
-	drive, err := codec.ParseDisk(value)
-	return drive.Volume, err == nil && drive.Volume != ""
-}
-
-// Put forgets the size, which is the old medium's.
-func (medium) Put(_, text string) (string, error) {
-	return settings.Prop{Name: "file", Bare: true}.Put("media=cdrom", text)
-}
-
-func (medium) Drop(string) (string, error) { return emptyDrive, nil }
-
-func (medium) Properties() []string { return []string{"file"} }
 
 // checkDrives refuses drives in slots that are something else.
 func (d *vmDraft) checkDrives() {
@@ -140,7 +94,7 @@ func (d *vmDraft) checkImages(ctx context.Context, c *guests.Checker) {
 	for slot, drive := range d.Elements("cdrom") {
 		volume := drive["volume_id"]
 		held := settings.Fields(settings.Entries(d.State.Values["cdrom"])[slot])["volume_id"]
-		if !settings.IsKnown(volume) || settings.TextOf(volume) == noMedium || volume.Equal(held) {
+		if !settings.IsKnown(volume) || settings.TextOf(volume) == vmsettings.NoMedium || volume.Equal(held) {
 			continue
 		}
 		d.checkImage(ctx, c, settings.At("cdrom").AtMapKey(slot).AtName("volume_id"), settings.TextOf(volume))

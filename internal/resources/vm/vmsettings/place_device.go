@@ -1,4 +1,4 @@
-package vm
+package vmsettings
 
 import (
 	"encoding/base64"
@@ -19,14 +19,14 @@ func (p bootOrder) Put(_, text string) (string, error) { return p.Prop.Put("", t
 
 func (bootOrder) Drop(string) (string, error) { return "", nil }
 
-// serialSocket is a serial port that the console opens.
-const serialSocket = "socket"
+// SerialSocket is a serial port that the console opens.
+const SerialSocket = "socket"
 
 // serialDevice is what a serial port is attached to; a port without a device of
 // the node stays.
 type serialDevice struct{ settings.Whole }
 
-func (serialDevice) Drop(string) (string, error) { return serialSocket, nil }
+func (serialDevice) Drop(string) (string, error) { return SerialSocket, nil }
 
 // coversMachine reports whether a type of machine without a version stands for one with a
 // version: PVE pins Windows to the newest when the guest is made, since it takes others for
@@ -56,19 +56,20 @@ func (diskFormat) Properties() []string                { return []string{"format
 type hostDevice struct{ settings.Prop }
 
 func (p hostDevice) Get(value string) (string, bool) {
-	if device, _ := p.Prop.Get(value); isHostDevice(device) {
+	if device, _ := p.Prop.Get(value); IsHostDevice(device) {
 		return device, true
 	}
 	return "", false
 }
 
-func isHostDevice(volume string) bool { return strings.HasPrefix(volume, "/dev/") }
+// IsHostDevice reports whether a disk is a block device of the node rather than a volume.
+func IsHostDevice(volume string) bool { return strings.HasPrefix(volume, "/dev/") }
 
 // volumeSize is a disk's size where it can be configured: not that of a device of the node.
 type volumeSize struct{ settings.Prop }
 
 func (p volumeSize) Get(value string) (string, bool) {
-	if isHostDevice(value) { // PVE writes the volume first.
+	if IsHostDevice(value) { // PVE writes the volume first.
 		return "", false
 	}
 	return p.Prop.Get(value)

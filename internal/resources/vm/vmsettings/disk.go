@@ -1,4 +1,4 @@
-package vm
+package vmsettings
 
 import (
 	"regexp"
@@ -17,7 +17,8 @@ import (
 // diskSource is a volume that PVE copies to a disk.
 var diskSource = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]*:(import/[^,]+\.(qcow2|raw|vmdk)|((\d+/)?base-\d+-[^,/]+/)?(\d+/)?(vm|base)-\d+-[^,/]+)$`)
 
-var disksGroup = &settings.Group{
+// DisksGroup is the attribute for disks.
+var DisksGroup = &settings.Group{
 	Name: "disks", Slots: &settings.Slots{Names: guestconfig.DiskSlots, Holds: isDisk}, Live: settings.HotplugDisk, InDevices: true, Volume: isDisk,
 	Doc: "The disks, by slot (`scsi0`, `virtio0`, `sata0`, `ide0` …). " +
 		"A slot that the template has configures that disk and grows it to `size_gib`; any other slot adds a disk, empty or imported from an image. " +
@@ -43,7 +44,7 @@ var disksGroup = &settings.Group{
 				"`devices` lists them as `unused0` and so on. Once attached, the disk can be grown and moved, and this attribute has no further effect.",
 		},
 		{
-			Name: "host_device", Source: settings.Structural, Place: hostDevice{settings.Prop{Name: "file", Bare: true}}, Root: isHostDevice, Live: settings.HotplugDisk,
+			Name: "host_device", Source: settings.Structural, Place: hostDevice{settings.Prop{Name: "file", Bare: true}}, Root: IsHostDevice, Live: settings.HotplugDisk,
 			Form: settings.Text{Stored: settings.OneLine | settings.ASCII, Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^/dev/[^,=\s]+$`), "is a block device, such as /dev/disk/by-id/ata-…")}},
 			Doc: "A block device of the node to pass through in a new slot, such as `/dev/disk/by-id/ata-…`. PVE does not check whether anything else uses it. " +
 				"Its data is kept when the disk is removed or the VM is destroyed. The VM cannot migrate unless the disk is `shared`.",
@@ -186,4 +187,29 @@ func burstSetting(name, property, of string) settings.Setting {
 		Name: name, Place: settings.Prop{Name: property}, Form: settings.Integer{Least: 1}, Live: settings.AtOnce,
 		Doc: "The maximum burst length in seconds; requires `" + of + "`.",
 	}
+}
+
+// HeldName is the attribute of a disk that names a proxmox_volume.
+const HeldName = "volume"
+
+var heldSetting = settings.Setting{
+	Name: HeldName, Place: heldPlace{settings.Prop{Name: "file", Bare: true}}, Live: settings.HotplugDisk, Kept: true,
+	Form: settings.Text{Validators: []validator.String{
+		stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]*:[^,=\s]*[^,=\s\d.][^,=\s]*$`), "must be the volume_id of a proxmox_volume"),
+	}},
+	Doc: "The `volume_id` of a `proxmox_volume`, which is attached before the first boot. It survives the removal of the disk and every replacement or destroy of the VM. " +
+		"Its size, storage and format are set on the volume. One VM uses it at a time, so `create_before_destroy` fails before it creates anything.",
+}
+
+// heldPlace is a disk's volume.
+type heldPlace struct{ settings.Prop }
+
+// Put drops what the line says of the volume that it had.
+func (p heldPlace) Put(value, volid string) (_ string, err error) {
+	for _, name := range []string{"size", "format"} {
+		if value, err = (settings.Prop{Name: name}).Drop(value); err != nil {
+			return "", err
+		}
+	}
+	return p.Prop.Put(value, volid)
 }

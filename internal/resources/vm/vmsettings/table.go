@@ -1,6 +1,6 @@
-package vm
-
-//go:generate go test . -run ^TestGuide$ -update
+// Package vmsettings is the table of the settings of proxmox_vm: a row for each attribute,
+// with its key in PVE, its description, its privilege and its first version.
+package vmsettings
 
 import (
 	"regexp"
@@ -19,15 +19,15 @@ import (
 
 // Values of the settings that are this provider's own.
 const (
-	statusInstalling = "installing"
+	StatusInstalling = "installing"
 
-	waitAgent     = "agent"
-	waitCloudInit = "cloud-init"
+	WaitAgent     = "agent"
+	WaitCloudInit = "cloud-init"
 )
 
-// table holds every setting of a VM. What is not in it is in schema.go: what
+// Table holds every setting of a VM. What is not in it is in ../schema.go: what
 // identifies a guest, what is given once when it is made, and its power.
-var table = &settings.Group{
+var Table = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "name", Source: settings.Required, Key: "name", Place: settings.Whole{}, Live: settings.AtOnce,
@@ -121,17 +121,17 @@ var table = &settings.Group{
 			Doc: "The CPU architecture: `x86_64` or `aarch64`. Defaults to the node's.",
 		},
 		guests.WaitFor("VM", "`agent`, until the guest agent responds; or `cloud-init`, until cloud-init has finished in the guest. "+
-			"Its errors fail the apply, `status` is `installing` meanwhile, and it requires `VM.GuestAgent.FileRead` (PVE 8: `VM.Monitor`).", waitUses, waitAgent, waitCloudInit),
+			"Its errors fail the apply, `status` is `installing` meanwhile, and it requires `VM.GuestAgent.FileRead` (PVE 8: `VM.Monitor`).", waitUses, WaitAgent, WaitCloudInit),
 		guests.OnWaitTimeout("VM"),
 		guests.Reboot("VM"),
 		guests.EnforcePower("VM"),
-		guests.RestoreMarker("VM", birthmark),
+		guests.RestoreMarker("VM", Birthmark),
 	},
 	Groups: []*settings.Group{
-		cpuGroup, memoryGroup, numaGroup, agentGroup, stopGroup, onDestroyGroup, reinstallGroup, startupGroup, migrationGroup,
-		machineGroup, smbiosGroup, efiGroup, tpmGroup, vgaGroup, audioGroup, rngGroup, watchdogGroup,
-		disksGroup, networkGroup, serialGroup, usbGroup, pciGroup, virtiofsGroup, cdromGroup, cloudInitGroup,
-		parallelGroup, sharedMemoryGroup, spiceGroup, sevGroup, tdxGroup,
+		cpuGroup, memoryGroup, numaGroup, AgentGroup, stopGroup, onDestroyGroup, ReinstallGroup, StartupGroup, MigrationGroup,
+		machineGroup, smbiosGroup, EFIGroup, TPMGroup, vgaGroup, audioGroup, rngGroup, watchdogGroup,
+		DisksGroup, NetworkGroup, SerialGroup, USBGroup, PCIGroup, VirtiofsGroup, CDROMGroup, CloudInitGroup,
+		ParallelGroup, sharedMemoryGroup, spiceGroup, sevGroup, tdxGroup,
 	},
 }
 
@@ -139,3 +139,6 @@ var stopGroup = guests.StopGroup("VM", "the guest OS")
 
 var onDestroyGroup = guests.OnDestroyGroup("VM", "destroyed or replaced",
 	"What to do about disks that come from neither the template nor the configuration, including detached ones (`unused0`)")
+
+// Birthmark is what a VM without a marker is known by.
+const Birthmark = "SMBIOS UUID and creation time"

@@ -1,4 +1,4 @@
-package vm
+package vmsettings
 
 import (
 	"regexp"
@@ -13,7 +13,8 @@ import (
 // The groups of this file are root's whole: PVE lists none of their keys among
 // those that a privilege is enough for.
 
-var parallelGroup = &settings.Group{
+// ParallelGroup is the attribute for parallel ports.
+var ParallelGroup = &settings.Group{
 	Name: "parallel", Slots: settings.Numbered("parallel"), InDevices: true,
 	Doc: "Parallel ports of the node to pass through, by slot (`parallel0` to `parallel2`). Slots that are not listed are left unchanged.",
 	Settings: []settings.Setting{{

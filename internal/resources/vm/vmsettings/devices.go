@@ -1,4 +1,4 @@
-package vm
+package vmsettings
 
 import (
 	"regexp"
@@ -16,8 +16,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// defaultModel is the model of a network device that says none.
-const defaultModel = "virtio"
+// DefaultModel is the model of a network device that says none.
+const DefaultModel = "virtio"
 
 // Ways in which cloud-init gives an interface its address.
 const (
@@ -25,18 +25,19 @@ const (
 	methodAuto = "auto"
 )
 
-var networkGroup = &settings.Group{
+// NetworkGroup is the attribute for network interfaces.
+var NetworkGroup = &settings.Group{
 	Name: "network", Slots: settings.Numbered("net"), Live: settings.HotplugNetwork, InDevices: true,
 	Doc: "The network devices, by slot (`net0` …). A slot that the template has configures that device; any other slot adds one. Slots that are not listed are left unchanged.",
 	Settings: []settings.Setting{
 		{
-			Name: "model", Place: nicModel{}, Live: settings.HotplugNetwork, Absent: types.StringValue(defaultModel),
+			Name: "model", Place: nicModel{}, Live: settings.HotplugNetwork, Absent: types.StringValue(DefaultModel),
 			Form: settings.Choice("virtio", "e1000", "e1000e", "e1000-82540em", "e1000-82544gc", "e1000-82545em", "rtl8139", "vmxnet3",
 				"i82551", "i82557b", "i82559er", "ne2k_isa", "ne2k_pci", "pcnet"),
 			Doc: "The emulated network card model.",
 		},
 		{
-			Name: "mac_address", Place: nicMAC{}, Live: settings.HotplugNetwork, Kept: true, Filled: true,
+			Name: "mac_address", Place: NICMAC{}, Live: settings.HotplugNetwork, Kept: true, Filled: true,
 			Form: settings.Text{Fold: strings.ToUpper, Validators: []validator.String{validators.MAC()}},
 			Doc:  "The MAC address. If omitted, PVE generates one for a new device.",
 		},
@@ -83,7 +84,8 @@ var networkGroup = &settings.Group{
 	},
 }
 
-var cloudInitGroup = &settings.Group{
+// CloudInitGroup is the attribute for cloud-init.
+var CloudInitGroup = &settings.Group{
 	Name: "cloud_init", Presence: true, InDevices: true, // Its drive is.
 	Doc: "PVE's built-in cloud-init settings. A cloud-init drive is added if the template has none. " +
 		"A change regenerates the drive and takes effect at the next boot; it does not reboot or replace the VM. " +
@@ -108,12 +110,12 @@ var cloudInitGroup = &settings.Group{
 			Doc: "The cloud-init data format. If omitted, PVE decides by `os_type`: `configdrive2` for Windows, else `nocloud`.",
 		},
 		{
-			Name: driveSlotName, Source: settings.Local, Form: settings.Text{Validators: []validator.String{validators.Slot(guestconfig.DiskSlots)}},
+			Name: DriveSlotName, Source: settings.Local, Form: settings.Text{Validators: []validator.String{validators.Slot(guestconfig.DiskSlots)}},
 			Doc: "The slot of the cloud-init drive, such as `scsi1` for images without IDE drivers. Defaults to the template's, or the first free one of " +
 				"`ide2`, `ide0`, `ide1` and `ide3`. A change needs the VM to be stopped.",
 		},
 		{
-			Name: driveStorageName, Source: settings.Local, Form: settings.Text{Validators: []validator.String{validators.StorageName()}},
+			Name: DriveStorageName, Source: settings.Local, Form: settings.Text{Validators: []validator.String{validators.StorageName()}},
 			Doc: "The storage of the cloud-init drive. Defaults to the VM's. A change needs the VM to be stopped.",
 		},
 		{
@@ -156,7 +158,7 @@ var cloudInitGroup = &settings.Group{
 			},
 		},
 		{
-			Name: "interfaces", Slots: interfaceSlots,
+			Name: "interfaces", Slots: InterfaceSlots,
 			Doc: "The IP configuration, by network device (`net0` …).",
 			Groups: guests.AddressGroups(
 				guests.Methods{Names: []string{methodDHCP}, Doc: "or `dhcp`."},
@@ -166,8 +168,8 @@ var cloudInitGroup = &settings.Group{
 	},
 }
 
-// interfaceSlots have the addresses of the network devices.
-var interfaceSlots = &settings.Slots{Names: guestconfig.NetworkSlots, Key: "ipconfig", MayBeEmpty: true}
+// InterfaceSlots have the addresses of the network devices.
+var InterfaceSlots = &settings.Slots{Names: guestconfig.NetworkSlots, Key: "ipconfig", MayBeEmpty: true}
 
 func snippetSetting(name, doc string) settings.Setting {
 	return settings.Setting{
@@ -177,3 +179,9 @@ func snippetSetting(name, doc string) settings.Setting {
 }
 
 var snippetForm = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]*:snippets/[^/,\s]+$`)
+
+// The attributes of cloud_init that say where its drive is.
+const (
+	DriveSlotName    = "drive_slot"
+	DriveStorageName = "drive_storage"
+)

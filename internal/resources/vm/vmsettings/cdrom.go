@@ -1,0 +1,59 @@
+package vmsettings
+
+import (
+	"regexp"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// EmptyDrive is a CD-ROM drive without a medium.
+const EmptyDrive = "none,media=cdrom"
+
+// NoMedium is the volume of an empty drive.
+const NoMedium = "none"
+
+var imageForm = regexp.MustCompile(`^(none|[A-Za-z][A-Za-z0-9._-]*:iso/[^/,]+\.(?i:iso|img))$`)
+
+// CDROMGroup holds configured drives only: a seed's and the template's own are
+// not in it.
+var CDROMGroup = &settings.Group{
+	Name: "cdrom", Slots: &settings.Slots{Names: guestconfig.DiskSlots, Holds: IsDrive}, InDevices: true, Uses: []settings.Use{images},
+	Doc: "CD-ROM drives, by slot (`ide2`, `sata0`, `scsi2` …). The image can change while the VM runs; adding or removing a drive needs a reboot. " +
+		"A drive configured in the slot of PVE's cloud-init drive replaces that, unless `cloud_init` is set.",
+	Settings: []settings.Setting{{
+		Name: "volume_id", Source: settings.Required, Place: Medium{}, Live: settings.AtOnce,
+		Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(imageForm, "is the volume id of an ISO image, such as local:iso/debian.iso, or none")}},
+		Doc:  "The image, such as `local:iso/debian.iso` or the `volume_id` of a `proxmox_seed_iso`; `none` leaves the drive empty.",
+	}},
+}
+
+// IsDrive reports whether a value is a CD-ROM drive that is not PVE's own for cloud-init.
+func IsDrive(value string) bool {
+	drive, err := codec.ParseDisk(value)
+	return err == nil && drive.IsCDROM() && !drive.IsCloudInit()
+}
+
+// Medium is the volume in a CD-ROM drive.
+type Medium struct{}
+
+// Get implements [settings.Place].
+func (Medium) Get(value string) (string, bool) {
+	drive, err := codec.ParseDisk(value)
+	return drive.Volume, err == nil && drive.Volume != ""
+}
+
+// Put forgets the size, which is the old medium's.
+func (Medium) Put(_, text string) (string, error) {
+	return settings.Prop{Name: "file", Bare: true}.Put("media=cdrom", text)
+}
+
+// Drop implements [settings.Place].
+func (Medium) Drop(string) (string, error) { return EmptyDrive, nil }
+
+// Properties implements [settings.Place].
+func (Medium) Properties() []string { return []string{"file"} }

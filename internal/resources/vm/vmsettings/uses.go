@@ -1,0 +1,38 @@
+package vmsettings
+
+import (
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// What the table's rows need of the token.
+var (
+	hardware = settings.Use{Capability: "vm.hardware", Action: "set the VM's hardware"}
+	images   = settings.Use{Capability: "vm.cdrom", Action: "insert images into the VM's CD-ROM drives", Object: "iso", Name: func(drive map[string]attr.Value) string {
+		storage, _, _ := codec.SplitVolID(settings.TextOf(drive["volume_id"]))
+		return storage
+	}}
+	// The node's hardware source of random numbers is nobody's without a privilege of its own.
+	nodesRandomness = settings.Use{Capability: "vm.hwrng", Action: "give the VM the node's hardware RNG", If: says("source", "/dev/hwrng")}
+	waitUses        = []settings.Use{
+		{Capability: "vm.addresses", Action: "wait for the VM's agent", If: says("wait_for", WaitAgent, WaitCloudInit, guests.WaitAddresses)},
+		{Capability: "vm.cloud-init-status", Action: "wait for cloud-init", If: says("wait_for", WaitCloudInit)},
+	}
+)
+
+// mapped is a device of one of the cluster's resource mappings.
+func mapped(capability, action, object string) settings.Use {
+	return settings.Use{Capability: capability, Action: action, Object: object, Name: func(device map[string]attr.Value) string { return settings.TextOf(device["mapping"]) }}
+}
+
+// says tells devices of which an attribute is one of some words.
+func says(attribute string, words ...string) func(map[string]attr.Value) bool {
+	return func(device map[string]attr.Value) bool {
+		return slices.Contains(words, settings.TextOf(device[attribute]))
+	}
+}
