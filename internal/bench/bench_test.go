@@ -100,7 +100,7 @@ func (d *driver) refresh(b *testing.B, guests []proxmox.Guest, agent bool) {
 		client := d.client(b)
 		return each(0, d.n, func(ctx context.Context, i int) error {
 			look, err := client.Inspect(ctx, guests[i])
-			if err == nil && look.Standing != proxmox.Ours {
+			if err == nil && look.Ownership != proxmox.Ours {
 				err = look.Err(guests[i])
 			}
 			if err == nil && agent {

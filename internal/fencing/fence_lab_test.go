@@ -286,7 +286,7 @@ func TestUnfenceAwaitsNode(t *testing.T) {
 func (b *fenceBench) proves(t *testing.T, f Request, state State, calls map[string]int) {
 	t.Helper()
 
-	// Each proof begins with the standing of the node that answers.
+	// Each proof begins with the membership of the node that answers.
 	calls = maps.Clone(calls)
 	calls["GET /cluster/status"]++
 	calls["GET /cluster/ha/status/current"]++

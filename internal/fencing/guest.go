@@ -284,7 +284,7 @@ func lookFor(ctx context.Context, c *proxmox.Client, f Request, proof *Proof) (*
 		}
 		return s.Config(), err
 	}
-	switch s.Standing() {
+	switch s.Ownership() {
 	case proxmox.Gone:
 		proof.Reasons = append(proof.Reasons, fmt.Sprintf("VM %d does not exist any more", f.VMID))
 		proof.Checks[CheckStopped] = true

@@ -273,7 +273,7 @@ func (n *nodeFence) round(ctx context.Context) (left []string, err error) {
 
 // passing is an error unless a node that is busy may have caused it.
 func passing(err error) error {
-	if apierrors.Passes(err) {
+	if apierrors.CanKeepPolling(err) {
 		return nil
 	}
 	return err

@@ -72,14 +72,14 @@ func TestNothingIsProvenWithoutQuorum(t *testing.T) {
 				t.Errorf("the fence, with another endpoint: %+v (%v)", proof, err)
 			}
 			made := proxmox.Guest{VMID: 20001, UID: pvetest.UIDA, Node: "pve1"}
-			if look, err := cut.Inspect(t.Context(), made); err != nil || look.Standing != proxmox.Unreachable {
-				t.Errorf("a guest made since, through the cut node: %v (%v)", look.Standing, err)
+			if look, err := cut.Inspect(t.Context(), made); err != nil || look.Ownership != proxmox.Unreachable {
+				t.Errorf("a guest made since, through the cut node: %v (%v)", look.Ownership, err)
 			}
 			if free, err := cut.Cluster.VMIDFree(t.Context(), 20001); free || !apierrors.IsNoQuorum(err) {
 				t.Errorf("its id, through the cut node: free %t (%v)", free, err)
 			}
-			if look, err := either.Inspect(t.Context(), made); err != nil || look.Standing != proxmox.Ours {
-				t.Errorf("a guest made since, with another endpoint: %v (%v)", look.Standing, err)
+			if look, err := either.Inspect(t.Context(), made); err != nil || look.Ownership != proxmox.Ours {
+				t.Errorf("a guest made since, with another endpoint: %v (%v)", look.Ownership, err)
 			}
 			if found, err := cut.FindByUID(t.Context(), guestconfig.KindVM, pvetest.UIDA); !apierrors.IsNoQuorum(err) {
 				t.Errorf("by its uid, through the cut node: %v (%v)", found, err)
@@ -104,8 +104,8 @@ func TestCountedIsCrossChecked(t *testing.T) {
 	b.Faults().DelayStatd(true)
 	stale, fence := b.through(t, "pve3").client, Request{Action: Stop, Node: "pve3", VMID: 101, Foreign: true}
 	made := proxmox.Guest{VMID: 20001, UID: pvetest.UIDA, Node: "pve3"}
-	if s, err := stale.Gate.Look(t.Context(), made); err != nil || s.Standing() != proxmox.Gone {
-		t.Fatalf("a guest that is nowhere: %v (%v)", s.Standing(), err)
+	if s, err := stale.Gate.Look(t.Context(), made); err != nil || s.Ownership() != proxmox.Gone {
+		t.Fatalf("a guest that is nowhere: %v (%v)", s.Ownership(), err)
 	}
 
 	pvetest.NoError(t, b.Faults().StopCorosync("pve3"))
@@ -122,8 +122,8 @@ func TestCountedIsCrossChecked(t *testing.T) {
 	b.vm(t, "pve2", 20003, byhand.Params{"description": ours(20003)})
 	denied("/nodes/[^/]+/qemu/20003/pending")(t, b)
 	for made.VMID = 20001; made.VMID <= 20003; made.VMID++ { // Under a new id, under a stranger's, and in a pool.
-		if s, err := stale.Gate.Look(t.Context(), made); err != nil || s.Standing() != proxmox.Unreachable {
-			t.Errorf("guest %d, made since: %v (%v)", made.VMID, s.Standing(), err)
+		if s, err := stale.Gate.Look(t.Context(), made); err != nil || s.Ownership() != proxmox.Unreachable {
+			t.Errorf("guest %d, made since: %v (%v)", made.VMID, s.Ownership(), err)
 		}
 	}
 
@@ -160,8 +160,8 @@ func TestAStrangerIsProven(t *testing.T) {
 	pvetest.NoError(t, b.Faults().MoveConfig(20001, "pve1"))
 	pvetest.NoError(t, b.admin.Destroy(t.Context(), 20001))
 	b.vm(t, "pve1", 20001, byhand.Params{"description": ours(20001)})
-	if s, err := client.Gate.Look(t.Context(), proxmox.Guest{VMID: 20001, UID: pvetest.UIDA, Node: "pve3"}); err != nil || s.Standing() != proxmox.Ours {
-		t.Errorf("the guest is %v (%v)", s.Standing(), err)
+	if s, err := client.Gate.Look(t.Context(), proxmox.Guest{VMID: 20001, UID: pvetest.UIDA, Node: "pve3"}); err != nil || s.Ownership() != proxmox.Ours {
+		t.Errorf("the guest is %v (%v)", s.Ownership(), err)
 	}
 }
 
@@ -211,8 +211,8 @@ func TestACutThatANodeHasNotNoticed(t *testing.T) {
 	client := b.through(t, "pve3").or(t, "pve1")
 	pvetest.NoError(t, b.Faults().NodeCutUnnoticed("pve3"))
 	guest := proxmox.Guest{VMID: 20001, UID: pvetest.UIDA, Node: "pve1"}
-	if look, err := client.Inspect(t.Context(), guest); err != nil || look.Standing != proxmox.Ours {
-		t.Errorf("the guest is %v (%v)", look.Standing, err)
+	if look, err := client.Inspect(t.Context(), guest); err != nil || look.Ownership != proxmox.Ours {
+		t.Errorf("the guest is %v (%v)", look.Ownership, err)
 	}
 	owned, err := client.Gate.Own(t.Context(), guest)
 	pvetest.NoError(t, err)

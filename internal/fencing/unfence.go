@@ -57,7 +57,7 @@ func permitUnfence(ctx context.Context, c *proxmox.Client, f Request, before Bef
 	starts := f.Action == Stop && len(before.Guests) > 0
 	for {
 		permit, err := c.Gate.Power(ctx, f.guest(), f.Foreign)
-		if !starts || !apierrors.IsUnavailable(err) && !proxmox.HasStanding(err, proxmox.Unreachable) {
+		if !starts || !apierrors.IsUnavailable(err) && !proxmox.HasOwnership(err, proxmox.Unreachable) {
 			return permit, err
 		}
 		f.tell("waiting for the node of VM %d to answer", f.VMID)
@@ -117,7 +117,7 @@ func startAgain(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind, p
 			}
 			running, err := startOnce(ctx, c, kind, p, node, vmid)
 			if running || err != nil {
-				return !running && (apierrors.MayPass(err) || apierrors.IsNoQuorum(err) || apierrors.IsUnavailable(err)), err
+				return !running && (apierrors.CanRetryChange(err) || apierrors.IsNoQuorum(err) || apierrors.IsUnavailable(err)), err
 			}
 		}
 	})
@@ -165,4 +165,4 @@ func awaitStarted(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind,
 	}
 }
 
-func isGone(err error) bool { return proxmox.HasStanding(err, proxmox.Gone) }
+func isGone(err error) bool { return proxmox.HasOwnership(err, proxmox.Gone) }

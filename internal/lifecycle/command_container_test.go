@@ -82,7 +82,7 @@ func TestCommandContainerRefuses(t *testing.T) {
 	for name, test := range map[string]struct {
 		command PowerCommand
 		steps   []pvetest.Step
-		want    proxmox.Standing
+		want    proxmox.Ownership
 	}{
 		"a stranger":      {PowerCommand{Verb: VerbStop, VMID: 10000}, pvetest.Steps(ctListed, ctForeign), proxmox.Stranger},
 		"another's":       {PowerCommand{Verb: VerbStop, VMID: 10000, UID: pvetest.UIDB}, pvetest.Steps(ctListed, ctOurs), proxmox.Stranger},
@@ -92,7 +92,7 @@ func TestCommandContainerRefuses(t *testing.T) {
 	} {
 		var refused *proxmox.OwnershipError
 		err := CommandContainer(t.Context(), script(t, test.steps...), test.command)
-		if !errors.As(err, &refused) || refused.Standing != test.want {
+		if !errors.As(err, &refused) || refused.Ownership != test.want {
 			t.Errorf("%s: %v, want %v", name, err, test.want)
 		}
 	}

@@ -130,7 +130,7 @@ func TestCommandAsksTheGate(t *testing.T) {
 	tests := map[string]struct {
 		command PowerCommand
 		steps   []pvetest.Step
-		want    proxmox.Standing
+		want    proxmox.Ownership
 	}{
 		"a stranger":               {PowerCommand{Verb: VerbStop, VMID: 10000}, pvetest.Found(pvetest.ForeignHere), proxmox.Stranger},
 		"ours, with another uid":   {PowerCommand{Verb: VerbStop, VMID: 10000, UID: pvetest.UIDB}, pvetest.Found(pvetest.OursHere), proxmox.Stranger},
@@ -142,7 +142,7 @@ func TestCommandAsksTheGate(t *testing.T) {
 			t.Parallel()
 			c := script(t, test.steps...)
 			var refused *proxmox.OwnershipError
-			if err := Command(t.Context(), c, test.command); !errors.As(err, &refused) || refused.Standing != test.want {
+			if err := Command(t.Context(), c, test.command); !errors.As(err, &refused) || refused.Ownership != test.want {
 				t.Errorf("got %v, want %v", err, test.want)
 			}
 		})

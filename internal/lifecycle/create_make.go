@@ -144,7 +144,7 @@ func (k *making) decide(ctx context.Context, err error) (outcome, error) {
 	case apierrors.IsExists(err):
 		k.refusal = err
 		return taken, nil
-	case apierrors.IsLocked(err), apierrors.IsLockTimeout(err), apierrors.IsNotBegun(err):
+	case apierrors.IsLocked(err), apierrors.IsLockTimeout(err), apierrors.CanResendChange(err):
 		return again, nil
 	default:
 		return 0, err
@@ -163,28 +163,28 @@ func (k *making) resolve(ctx context.Context, cause error) (outcome, error) {
 		return 0, errors.Join(cause, err)
 	}
 	s = k.clear(ctx, s, cause)
-	passing := apierrors.MayPass(cause) || apierrors.IsExists(cause)
+	passing := apierrors.CanRetryChange(cause) || apierrors.IsExists(cause)
 	var failed *apierrors.TaskError
 	switch {
-	case s.Standing().Owned() && s.Config().Lock() != "":
+	case s.Ownership().Owned() && s.Config().Lock() != "":
 		return 0, fmt.Errorf("%w; it is left behind with its lock (%s)", cause, s.Config().Lock())
-	case s.Standing().Owned() && !passing && errors.As(cause, &failed):
+	case s.Ownership().Owned() && !passing && errors.As(cause, &failed):
 		return 0, fmt.Errorf("%w; it is left behind", cause)
-	case s.Standing().Owned():
+	case s.Ownership().Owned():
 		return made, nil
-	case s.Standing() == proxmox.Unreachable:
+	case s.Ownership() == proxmox.Unreachable:
 		return 0, errors.Join(cause, k.c.Gate.Refusal(guest, s))
 	}
-	k.begun = k.begun && !s.Standing().Lost()
-	if s.Standing() == proxmox.Stub && apierrors.IsNoWorker(cause) {
+	k.begun = k.begun && !s.Ownership().Lost()
+	if s.Ownership() == proxmox.Stub && apierrors.IsNoWorker(cause) {
 		k.warnings = append(k.warnings, k.remains(s))
 	}
 	switch {
 	case !passing:
 		return 0, cause
-	case s.Standing() == proxmox.Gone && !apierrors.IsExists(cause):
+	case s.Ownership() == proxmox.Gone && !apierrors.IsExists(cause):
 		return again, nil
-	case s.Standing() == proxmox.Gone && strings.Contains(cause.Error(), fmt.Sprintf("vm-%d-", k.tried)):
+	case s.Ownership() == proxmox.Gone && strings.Contains(cause.Error(), fmt.Sprintf("vm-%d-", k.tried)):
 		return k.leftover(cause)
 	default:
 		k.refusal = cause

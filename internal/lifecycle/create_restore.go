@@ -65,7 +65,7 @@ func Restore(ctx context.Context, c *proxmox.Client, s RestoreSpec) (Created, er
 // returns what is there then.
 func (k *making) clear(ctx context.Context, s proxmox.Sight, cause error) proxmox.Sight {
 	var failed *apierrors.TaskError
-	isLeft := s.Standing() == proxmox.Unreadable || s.Standing() == proxmox.Stub && s.Config().IsBlank()
+	isLeft := s.Ownership() == proxmox.Unreadable || s.Ownership() == proxmox.Stub && s.Config().IsBlank()
 	if !k.restores || k.kind != guestconfig.KindVM || !k.begun || !errors.As(cause, &failed) || !isLeft {
 		return s
 	}

@@ -184,7 +184,7 @@ func (s *settling) examine(ctx context.Context, vmid int, node string) (undecide
 func (s *settling) examineElsewhere(ctx context.Context, vmid int, node string) (undecided bool, _ error) {
 	config, err := s.c.ConfigElsewhere(ctx, proxmox.Resource{Type: string(s.kind), VMID: vmid, Node: node})
 	switch {
-	case proxmox.HasStanding(err, proxmox.Unreachable):
+	case proxmox.HasOwnership(err, proxmox.Unreachable):
 		s.silent(node)
 		return false, nil
 	case err != nil:

@@ -164,16 +164,16 @@ func (d *destruction) handle(ctx context.Context, err error) (again bool, _ erro
 	var refused *proxmox.OwnershipError
 	var locked *proxmox.LockedError
 	switch {
-	case errors.As(err, &refused) && refused.Standing == proxmox.Unreadable:
+	case errors.As(err, &refused) && refused.Ownership == proxmox.Unreadable:
 		// The rights through a pool end before the guest does.
 		return d.asked, err
-	case errors.As(err, &refused) && refused.Standing == proxmox.Stub:
+	case errors.As(err, &refused) && refused.Ownership == proxmox.Stub:
 		return d.settle(ctx, refused.Node, err)
 	case errors.As(err, &refused):
 		return false, err
 	case errors.As(err, &locked) && (locked.Lock == "clone" || locked.Lock == "create"):
 		return d.settle(ctx, locked.Node, err)
-	case errors.As(err, &locked), apierrors.MayPass(err):
+	case errors.As(err, &locked), apierrors.CanRetryChange(err):
 		return true, err
 	case errors.Is(err, errBound):
 		released := d.release(ctx)
@@ -242,10 +242,10 @@ func (d *destruction) miss() bool {
 // end turns the error of the last try into the result.
 func (d *destruction) end(err error) (Destroyed, error) {
 	var refused *proxmox.OwnershipError
-	if errors.As(err, &refused) && refused.Standing == proxmox.Gone {
+	if errors.As(err, &refused) && refused.Ownership == proxmox.Gone {
 		return d.result, nil
 	}
-	if errors.As(err, &refused) && refused.Standing == proxmox.Stranger {
+	if errors.As(err, &refused) && refused.Ownership == proxmox.Stranger {
 		d.result.Stranger = refused
 		return d.result, nil
 	}

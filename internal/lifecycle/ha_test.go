@@ -136,7 +136,7 @@ func TestDestroyReplicatedToDeadNode(t *testing.T) {
 	_, err = Destroy(t.Context(), c, guest, DestroyOptions{Replicas: to, Purge: true})
 	pvetest.NoError(t, err)
 	var refused *proxmox.OwnershipError
-	if _, err := c.Gate.Own(t.Context(), guest); !errors.As(err, &refused) || refused.Standing != proxmox.Gone {
+	if _, err := c.Gate.Own(t.Context(), guest); !errors.As(err, &refused) || refused.Ownership != proxmox.Gone {
 		t.Errorf("the guest is there: %v", err)
 	}
 }

@@ -39,7 +39,7 @@ func untilHA(ctx context.Context, c *proxmox.Client, patience time.Duration, loo
 	for {
 		progress, err := look()
 		switch {
-		case err != nil && !apierrors.Passes(err):
+		case err != nil && !apierrors.CanKeepPolling(err):
 			return err
 		case err != nil:
 		case progress == haDone:

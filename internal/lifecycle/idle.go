@@ -77,7 +77,7 @@ func (w idleWait) await(ctx context.Context, c *proxmox.Client, guest proxmox.Gu
 	for pause := lookPause / 4; ; pause = min(2*pause, longestIdlePause) {
 		a, err := activityAnywhere(ctx, c, guest)
 		switch {
-		case err != nil && (busy.Operation == "" || ctx.Err() == nil && !apierrors.Passes(err)):
+		case err != nil && (busy.Operation == "" || ctx.Err() == nil && !apierrors.CanKeepPolling(err)):
 			return a, err
 		case err != nil:
 		case a.Operation != "" && w.enough != nil && w.enough(a):

@@ -37,9 +37,9 @@ func CheckImportSource(ctx context.Context, c *proxmox.Client, node, volid strin
 	switch {
 	case err != nil:
 		return false, fmt.Errorf("read VM %d, the owner of %s: %w", owner, volid, err)
-	case sight.Standing() == proxmox.Gone, sight.Standing() == proxmox.Unreadable && isBase: // A template never runs.
+	case sight.Ownership() == proxmox.Gone, sight.Ownership() == proxmox.Unreadable && isBase: // A template never runs.
 		return false, nil
-	case sight.Standing() == proxmox.Unreadable:
+	case sight.Ownership() == proxmox.Unreadable:
 		return false, &ImportSourceError{volid, "may be running, and the token may not read it", fmt.Sprintf("Grant VM.Audit on /vms/%d.", owner)}
 	case sight.Config() == nil:
 		return false, &ImportSourceError{volid, "cannot be read (" + sight.Detail() + ")", "Copy the disk of a VM whose node is online, or use a disk image."}

@@ -66,7 +66,7 @@ func TestLateCallIsNotSent(t *testing.T) {
 				return err
 			}
 			scope := proxmox.FirewallScope{Kind: proxmox.FirewallVM, Node: "pve1", VMID: 10000}
-			if err := c.Firewall.Insert(t.Context(), own, scope, proxmox.FirewallRule{Type: "in", Action: "DROP"}); !apierrors.IsNotBegun(err) || apierrors.IsLostAnswer(err) {
+			if err := c.Firewall.Insert(t.Context(), own, scope, proxmox.FirewallRule{Type: "in", Action: "DROP"}); !apierrors.CanResendChange(err) || apierrors.IsLostAnswer(err) {
 				return errors.Join(errors.New("the rule was not refused as late"), err)
 			}
 			return nil

@@ -35,7 +35,7 @@ func marked(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind, vmid 
 		return guest, err
 	}
 	return proxmox.Guest{}, &proxmox.OwnershipError{
-		Standing: proxmox.Stranger, Kind: kind, VMID: vmid, Node: guest.Node, UID: uid,
+		Ownership: proxmox.Stranger, Kind: kind, VMID: vmid, Node: guest.Node, UID: uid,
 		Detail: "it carries another guest's marker, uid " + guest.UID,
 	}
 }

@@ -76,7 +76,7 @@ func awaitRestart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o
 	for {
 		status, err := statusAnywhere(ctx, c, guest)
 		switch {
-		case err != nil && !apierrors.Passes(err):
+		case err != nil && !apierrors.CanKeepPolling(err):
 			return err
 		case err != nil:
 		case status.Running():

@@ -109,7 +109,7 @@ func (r *reinstallation) run(ctx context.Context) error {
 // isGone reports whether an error says that the container is no more.
 func (r *reinstallation) isGone(err error) bool {
 	var refused *proxmox.OwnershipError
-	return apierrors.IsNotFound(err) || errors.As(err, &refused) && refused.VMID == r.guest.VMID && refused.Standing == proxmox.Gone
+	return apierrors.IsNotFound(err) || errors.As(err, &refused) && refused.VMID == r.guest.VMID && refused.Ownership == proxmox.Gone
 }
 
 // goOn does what is left to do, by what the two containers say.
@@ -118,17 +118,17 @@ func (r *reinstallation) goOn(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if s.Standing() != proxmox.Gone && s.Node() != "" {
+	if s.Ownership() != proxmox.Gone && s.Node() != "" {
 		r.guest.Node = s.Node()
 	}
 	switch {
-	case s.Standing() == proxmox.Unfinished && r.isNew(s.Config()):
+	case s.Ownership() == proxmox.Unfinished && r.isNew(s.Config()):
 		return r.moveBack(ctx)
-	case s.Standing().Owned():
+	case s.Ownership().Owned():
 		return r.replace(ctx, s.Config())
-	case s.Standing() == proxmox.Gone && r.holder.VMID == 0:
+	case s.Ownership() == proxmox.Gone && r.holder.VMID == 0:
 		return r.c.Gate.Refusal(r.guest, s)
-	case s.Standing() == proxmox.Gone:
+	case s.Ownership() == proxmox.Gone:
 		return r.build(ctx)
 	case unsettled(s):
 		return &AbandonedError{Kind: guestconfig.KindContainer, VMID: r.guest.VMID, Node: s.Node(), Err: r.c.Gate.Refusal(r.guest, s)}

@@ -110,7 +110,7 @@ func writeAccess(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, wa
 		w.writeOptions(ctx)
 		w.writeACL(ctx)
 		warnings = w.warnings
-		return proxmox.MayRepeat(w.err), w.err
+		return apierrors.CanRetryGuardedChange(w.err), w.err
 	})
 	if err != nil {
 		return nil, fmt.Errorf("copy the firewall and the ACL to %s: %w", guest, err)
@@ -225,7 +225,7 @@ func (w *accessWriter) writeACL(ctx context.Context) {
 // reports that as an internal error, not as a missing permission.
 func (w *accessWriter) mayBeDenied(ctx context.Context, err error) bool {
 	var rejected *apierrors.Error
-	if !errors.As(err, &rejected) || apierrors.MayPass(err) || apierrors.IsUnavailable(err) {
+	if !errors.As(err, &rejected) || apierrors.CanRetryChange(err) || apierrors.IsUnavailable(err) {
 		return false
 	}
 	path := proxmox.GuestACLPath(w.guest.VMID)

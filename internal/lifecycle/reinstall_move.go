@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
@@ -35,7 +36,7 @@ func moveVolume(ctx context.Context, c *proxmox.Client, from, to proxmox.Guest, 
 		err := tryMove(ctx, c, from, to, slot)
 		var misplaced *misplacedError
 		if !errors.As(err, &misplaced) {
-			return proxmox.MayRepeat(err), err
+			return apierrors.CanRetryGuardedChange(err), err
 		}
 		moving, lookErr := isMoving(ctx, c, from)
 		if lookErr != nil {

@@ -58,7 +58,7 @@ func TestReinstallRefused(t *testing.T) {
 				t.Helper()
 				destroyed(t, c, guest)
 			},
-			is: func(err error) bool { return proxmox.HasStanding(err, proxmox.Gone) },
+			is: func(err error) bool { return proxmox.HasOwnership(err, proxmox.Gone) },
 		},
 		"two hold its volumes": {
 			setup: func(t *testing.T, c *proxmox.Client, guest proxmox.Guest) {
@@ -402,7 +402,7 @@ func TestReinstallOfAHalfMade(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 	c = script(t, pvetest.Steps(pvetest.On(pvetest.ListGuests).Data(nil), ctForeign)...)
-	if _, err := Reinstall(t.Context(), c, ReinstallSpec{Guest: ctGuest(), Keep: []string{"mp0"}}); !proxmox.HasStanding(err, proxmox.Stranger) {
+	if _, err := Reinstall(t.Context(), c, ReinstallSpec{Guest: ctGuest(), Keep: []string{"mp0"}}); !proxmox.HasOwnership(err, proxmox.Stranger) {
 		t.Errorf("a stranger: %v", err)
 	}
 	bound := pvetest.On(ctConfigCall).Data(pvetest.PendingOf(map[string]string{

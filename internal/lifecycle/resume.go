@@ -38,13 +38,13 @@ func ResumeClone(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, up
 		return Created{Guest: guest}, err
 	}
 	left := Created{Guest: guest}
-	if s.Standing().Lost() {
+	if s.Ownership().Lost() {
 		left = Created{}
 	}
 	if failed != nil {
 		return left, fmt.Errorf("creation of %s: %w", proxmox.NameGuest(guest.GuestKind(), guest.VMID, "", node), failed)
 	}
-	if s.Standing().Owned() && s.Config().Lock() != "" {
+	if s.Ownership().Owned() && s.Config().Lock() != "" {
 		return left, &proxmox.LockedError{Kind: guest.GuestKind(), VMID: guest.VMID, Node: s.Node(), Lock: s.Config().Lock()}
 	}
 	own, err := c.Gate.Grant(guest, s)
@@ -85,8 +85,8 @@ func settled(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, node s
 // unsettled reports whether a running task would explain what was seen. A
 // token with rights through a pool may read a clone only when it is done.
 func unsettled(s proxmox.Sight) bool {
-	if s.Standing().Owned() {
+	if s.Ownership().Owned() {
 		return slices.Contains([]string{"clone", "create", "migrate"}, s.Config().Lock())
 	}
-	return s.Standing() == proxmox.Stub || s.Standing() == proxmox.Unreadable
+	return s.Ownership() == proxmox.Stub || s.Ownership() == proxmox.Unreadable
 }

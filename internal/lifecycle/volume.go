@@ -135,7 +135,7 @@ func takeOverHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec, config
 		update.Set["protection"] = "1"
 		return update, err
 	})
-	if proxmox.HasStanding(err, proxmox.Gone) || proxmox.HasStanding(err, proxmox.Stub) {
+	if proxmox.HasOwnership(err, proxmox.Gone) || proxmox.HasOwnership(err, proxmox.Stub) {
 		return HeldVolume{}, false, nil // This run was deleting it.
 	}
 	v.Holder.UID, v.Secured = uid, true

@@ -65,7 +65,7 @@ func New(o Options) (*Client, error) {
 	o.Limits.Requests = cmp.Or(o.Limits.Requests, defaultRequests)
 	c := &Client{options: o, limits: limiter.New(o.Limits), learnt: &learnt{}}
 	var p wire.Problems
-	c.wire = wire.New(o.Connection, o.Limits.Requests, c.askStanding, &p)
+	c.wire = wire.New(o.Connection, o.Limits.Requests, c.askMembership, &p)
 	o.check(&p)
 	if err := p.Err(); err != nil {
 		return nil, err

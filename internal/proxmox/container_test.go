@@ -17,7 +17,7 @@ func TestContainersAndVMsAreNotConfused(t *testing.T) {
 			pvetest.On(pvetest.ListGuests).Data([]map[string]any{pvetest.VMResource(10000, "pve1", "x")}))
 		_, err := c.Gate.Own(t.Context(), ctGuest())
 		var refused *OwnershipError
-		if !errors.As(err, &refused) || refused.Standing != Stranger || refused.Detail != "the id is a VM's now" {
+		if !errors.As(err, &refused) || refused.Ownership != Stranger || refused.Detail != "the id is a VM's now" {
 			t.Errorf("got %v", err)
 		}
 	})
@@ -27,7 +27,7 @@ func TestContainersAndVMsAreNotConfused(t *testing.T) {
 			pvetest.On(pvetest.ListGuests).Data([]map[string]any{{"type": "lxc", "vmid": 10000, "node": "pve1", "name": "x"}}))
 		_, err := c.Gate.Own(t.Context(), ourGuest())
 		var refused *OwnershipError
-		if !errors.As(err, &refused) || refused.Standing != Stranger || refused.Detail != "the id is a container's now" {
+		if !errors.As(err, &refused) || refused.Ownership != Stranger || refused.Detail != "the id is a container's now" {
 			t.Errorf("got %v", err)
 		}
 	})
@@ -50,12 +50,12 @@ func TestDamagedContainer(t *testing.T) {
 	config.Current["net0"] = "name=eth0,bridge=vmbr0,hwaddr=BC:24:11:00:00:01,type=veth"
 	guest := ctGuest()
 	guest.MACs = config.MACs()
-	if s := judge(guest, config); s.standing != Damaged {
-		t.Errorf("with its addresses and no marker it is %v", s.standing)
+	if s := judge(guest, config); s.ownership != Damaged {
+		t.Errorf("with its addresses and no marker it is %v", s.ownership)
 	}
 	config.Current["net0"] = "name=eth0,bridge=vmbr0,hwaddr=BC:24:11:00:00:02,type=veth"
-	if s := judge(guest, config); s.standing != Stranger {
-		t.Errorf("with other addresses it is %v", s.standing)
+	if s := judge(guest, config); s.ownership != Stranger {
+		t.Errorf("with other addresses it is %v", s.ownership)
 	}
 }
 

@@ -169,7 +169,7 @@ func (g *Gate) CheckRange(guest Guest) error {
 	case !bounds.Configured():
 		return ErrNoRange
 	}
-	return g.Refusal(guest, Sight{standing: OutOfRange, detail: "the range is " + bounds.String()})
+	return g.Refusal(guest, Sight{ownership: OutOfRange, detail: "the range is " + bounds.String()})
 }
 
 // Grant turns a look at a guest into the permission, or into the refusal.
@@ -177,7 +177,7 @@ func (g *Gate) Grant(guest Guest, s Sight) (*Owned, error) {
 	if err := g.CheckRange(guest); err != nil {
 		return nil, err
 	}
-	if !s.standing.Owned() {
+	if !s.ownership.Owned() {
 		return nil, g.Refusal(guest, s)
 	}
 	if s.seen.vmid != guest.VMID || s.seen.kind != guest.GuestKind() {
@@ -206,7 +206,7 @@ func permit(seen grant, config *guestconfig.Config) *Owned {
 
 // Refusal is the [*OwnershipError] for what was seen.
 func (g *Gate) Refusal(guest Guest, s Sight) error {
-	return &OwnershipError{Standing: s.standing, Kind: guest.GuestKind(), VMID: guest.VMID, Node: s.node, UID: guest.UID, Detail: s.detail}
+	return &OwnershipError{Ownership: s.ownership, Kind: guest.GuestKind(), VMID: guest.VMID, Node: s.node, UID: guest.UID, Detail: s.detail}
 }
 
 // Permission is that for one call with a digest, nil of no completion.

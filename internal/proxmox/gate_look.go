@@ -17,20 +17,20 @@ const lookRounds = 4
 // the guest is, or that it is gone.
 func (g *Gate) Look(ctx context.Context, guest Guest) (Sight, error) {
 	s, err := g.find(ctx, guest)
-	if err == nil && (s.standing == Stranger || s.standing == Unreadable) && !g.c.wire.AnswersWithQuorum(ctx) {
+	if err == nil && (s.ownership == Stranger || s.ownership == Unreadable) && !g.c.wire.AnswersWithQuorum(ctx) {
 		// A node without quorum may have another guest under the id, or list none.
 		s, err = g.find(g.c.Proving(ctx), guest)
 	}
 	if apierrors.IsNoQuorum(err) {
-		return Sight{standing: Unreachable, node: guest.Node, detail: err.Error()}, nil
+		return Sight{ownership: Unreachable, node: guest.Node, detail: err.Error()}, nil
 	}
 	s.read = g.c.Clock.Now()
-	lost := s.standing == Gone || s.standing == Stranger && guest.UID != ""
+	lost := s.ownership == Gone || s.ownership == Stranger && guest.UID != ""
 	if proves := lost || s.config != nil && wire.IsProving(ctx); err != nil || !proves {
 		return s, err
 	}
 	if doubt, err := g.c.crossCheck(ctx, guest, s.node); err != nil || doubt != "" {
-		return Sight{standing: Unreachable, node: guest.Node, detail: doubt}, err
+		return Sight{ownership: Unreachable, node: guest.Node, detail: doubt}, err
 	}
 	return s, nil
 }
@@ -50,7 +50,7 @@ func (g *Gate) find(ctx context.Context, guest Guest) (Sight, error) {
 			missed = err
 		}
 		s, next, err := g.place(ctx, guest, node, missed)
-		if err != nil || s.standing != 0 {
+		if err != nil || s.ownership != 0 {
 			return s, err
 		}
 		if next == node {
@@ -77,12 +77,12 @@ func (g *Gate) place(ctx context.Context, guest Guest, node string, missed error
 		return Sight{}, "", err
 	}
 	if listed && resource.Type != string(guest.GuestKind()) {
-		return Sight{standing: Stranger, node: resource.Node, detail: "the id is a " + guestconfig.Kind(resource.Type).String() + "'s now"}, "", nil
+		return Sight{ownership: Stranger, node: resource.Node, detail: "the id is a " + guestconfig.Kind(resource.Type).String() + "'s now"}, "", nil
 	}
 	if listed && (resource.Node != node || missed == nil) {
 		return Sight{}, resource.Node, nil
 	}
-	silent := Sight{standing: Unreachable, node: node, detail: textOf(missed)}
+	silent := Sight{ownership: Unreachable, node: node, detail: textOf(missed)}
 	if listed && apierrors.IsUnavailable(missed) {
 		return silent, "", nil
 	}
@@ -91,13 +91,13 @@ func (g *Gate) place(ctx context.Context, guest Guest, node string, missed error
 	case err != nil:
 		return Sight{}, "", err
 	case free:
-		return Sight{standing: Gone}, "", nil
+		return Sight{ownership: Gone}, "", nil
 	case listed && apierrors.IsNotFound(missed):
 		return Sight{}, node, nil
 	case apierrors.IsUnavailable(missed):
 		return silent, "", nil
 	default:
-		return Sight{standing: Unreadable, detail: textOf(missed)}, "", nil
+		return Sight{ownership: Unreadable, detail: textOf(missed)}, "", nil
 	}
 }
 

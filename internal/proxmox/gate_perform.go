@@ -35,14 +35,10 @@ func (g *Gate) PerformAt(ctx context.Context, at limiter.Site, guest Guest, own 
 			used = permit
 			return call(permit)
 		})
-		return used != nil && MayRepeat(err), err
+		return used != nil && apierrors.CanRetryGuardedChange(err), err
 	})
 	return used, err
 }
-
-// MayRepeat reports whether a mutation may be made again after the guest was read anew:
-// what refused it passes, or somebody else was faster.
-func MayRepeat(err error) bool { return apierrors.MayPass(err) || apierrors.IsDigestMismatch(err) }
 
 // Power permits one power operation, or a change of the links: on a guest of ours, under
 // whatever marker of ours where its uid is not given, or, with foreign, on one in the fence
@@ -99,6 +95,6 @@ func (g *Gate) PerformPower(ctx context.Context, guest Guest, foreign bool, perm
 		}
 		err = call(permit)
 		permit = nil // It is good for one call.
-		return MayRepeat(err), err
+		return apierrors.CanRetryGuardedChange(err), err
 	})
 }

@@ -21,7 +21,7 @@ func TestGateOwn(t *testing.T) {
 	tests := map[string]struct {
 		guest Guest
 		steps []pvetest.Step
-		want  Standing
+		want  Ownership
 		node  string
 	}{
 		"ours": {ourGuest(), pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(ours))), Ours, "pve1"},
@@ -147,8 +147,8 @@ func TestGateOwn(t *testing.T) {
 			if own != nil || !errors.As(err, &refused) {
 				t.Fatalf("got %v, %v; want a refusal", own, err)
 			}
-			if refused.Standing != test.want || refused.Node != test.node || refused.VMID != test.guest.VMID {
-				t.Errorf("got %s of %d on %q (%v), want %s on %q", refused.Standing, refused.VMID, refused.Node, err, test.want, test.node)
+			if refused.Ownership != test.want || refused.Node != test.node || refused.VMID != test.guest.VMID {
+				t.Errorf("got %s of %d on %q (%v), want %s on %q", refused.Ownership, refused.VMID, refused.Node, err, test.want, test.node)
 			}
 		})
 	}
@@ -220,18 +220,18 @@ func TestPermissionsAreSingleUse(t *testing.T) {
 func TestOwnershipErrorNamesWhatToDo(t *testing.T) {
 	t.Parallel()
 
-	for standing := Ours; standing <= OutOfRange; standing++ {
-		err := &OwnershipError{Standing: standing, VMID: 10000, Node: "pve1", UID: pvetest.UIDA, Detail: "what was seen"}
+	for ownership := Ours; ownership <= OutOfRange; ownership++ {
+		err := &OwnershipError{Ownership: ownership, VMID: 10000, Node: "pve1", UID: pvetest.UIDA, Detail: "what was seen"}
 		text := err.Error()
 		for _, part := range []string{"VM 10000 on pve1", "(what was seen)"} {
 			if !strings.Contains(text, part) {
-				t.Errorf("%s: %q lacks %q", standing, text, part)
+				t.Errorf("%s: %q lacks %q", ownership, text, part)
 			}
 		}
-		if standing == Damaged && !strings.Contains(text, codec.Marker{UID: pvetest.UIDA, VMID: 10000}.String()) {
+		if ownership == Damaged && !strings.Contains(text, codec.Marker{UID: pvetest.UIDA, VMID: 10000}.String()) {
 			t.Errorf("%q lacks the line that has to be restored", text)
 		}
-		if standing == Unreadable && !strings.Contains(text, "VM.Audit") {
+		if ownership == Unreadable && !strings.Contains(text, "VM.Audit") {
 			t.Errorf("%q lacks the privilege", text)
 		}
 	}

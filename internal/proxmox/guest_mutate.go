@@ -15,7 +15,7 @@ import (
 )
 
 // Every method of this file spends a permission of the gate: it makes one call,
-// and is not repeated once that may have reached PVE. When [IsNotBegun] or
+// and is not repeated once that may have reached PVE. When [CanResendChange] or
 // [IsNoWorker] holds for its error, the caller asks the gate anew and calls
 // again.
 

@@ -15,7 +15,7 @@ import (
 
 // Look is what a refresh learns of a guest.
 type Look struct {
-	Standing Standing
+	Ownership Ownership
 	// Node is where the guest was seen, "" where it was not.
 	Node string
 	// Config is nil when it could not be read.
@@ -26,9 +26,9 @@ type Look struct {
 	Detail string
 }
 
-// Err is the standing as the gate would put it, for a message.
+// Err is the ownership state as the gate would put it, for a message.
 func (l Look) Err(guest Guest) *OwnershipError {
-	return &OwnershipError{Standing: l.Standing, Kind: guest.GuestKind(), VMID: guest.VMID, Node: l.Node, UID: guest.UID, Detail: l.Detail}
+	return &OwnershipError{Ownership: l.Ownership, Kind: guest.GuestKind(), VMID: guest.VMID, Node: l.Node, UID: guest.UID, Detail: l.Detail}
 }
 
 // Inspect reads a guest for a refresh: one call of its own, beside the lists of
@@ -37,7 +37,7 @@ func (l Look) Err(guest Guest) *OwnershipError {
 func (c *Client) Inspect(ctx context.Context, guest Guest) (Look, error) {
 	resource, listed, err := c.View.Guest(ctx, guest.VMID)
 	if apierrors.IsNoQuorum(err) {
-		return Look{Standing: Unreachable, Node: guest.Node, Detail: err.Error()}, nil
+		return Look{Ownership: Unreachable, Node: guest.Node, Detail: err.Error()}, nil
 	}
 	if err != nil {
 		return Look{}, err
@@ -46,7 +46,7 @@ func (c *Client) Inspect(ctx context.Context, guest Guest) (Look, error) {
 		guest.Node = resource.Node
 	}
 	if listed && c.isSilent(guest.Node) {
-		return Look{Standing: Unreachable, Node: guest.Node, Detail: "the node did not answer a moment ago"}, nil
+		return Look{Ownership: Unreachable, Node: guest.Node, Detail: "the node did not answer a moment ago"}, nil
 	}
 	s, err := c.Gate.Look(ctx, guest)
 	if err != nil {
@@ -55,8 +55,8 @@ func (c *Client) Inspect(ctx context.Context, guest Guest) (Look, error) {
 	if s.config != nil {
 		keep(c.View, configKey(s.config.Kind, s.config.Node, s.config.VMID), s.config)
 	}
-	look := Look{Standing: s.standing, Node: s.node, Config: s.config, Detail: s.detail}
-	if s.standing.Owned() || s.standing == Damaged {
+	look := Look{Ownership: s.ownership, Node: s.node, Config: s.config, Detail: s.detail}
+	if s.ownership.Owned() || s.ownership == Damaged {
 		look.Status, err = c.liveStatus(ctx, s.node, guest)
 	}
 	return look, err

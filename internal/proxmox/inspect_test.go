@@ -27,7 +27,7 @@ func TestInspect(t *testing.T) {
 	tests := map[string]struct {
 		guest  Guest
 		steps  []pvetest.Step
-		want   Standing
+		want   Ownership
 		status string
 	}{
 		"ours": {ourGuest(), pvetest.Steps(here, pvetest.OursHere, running), Ours, "running"},
@@ -74,8 +74,8 @@ func TestInspect(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			look, err := script(t, test.steps...).Inspect(t.Context(), test.guest)
-			if err != nil || look.Standing != test.want || look.Status.Status != test.status {
-				t.Errorf("got %s, %q, %v; want %s, %q", look.Standing, look.Status.Status, err, test.want, test.status)
+			if err != nil || look.Ownership != test.want || look.Status.Status != test.status {
+				t.Errorf("got %s, %q, %v; want %s, %q", look.Ownership, look.Status.Status, err, test.want, test.status)
 			}
 			if test.want.Lost() && !strings.Contains(look.Err(test.guest).Error(), "VM 10000") {
 				t.Errorf("%q does not name the guest", look.Err(test.guest))
@@ -92,7 +92,7 @@ func TestInspectAsksADeadNodeOnce(t *testing.T) {
 	c := script(t, list, pvetest.On(pvetest.ReadGuest).Fail(595, "No route to host"), list)
 	for _, vmid := range []int{10000, 10001, 10000} {
 		look, err := c.Inspect(t.Context(), Guest{VMID: vmid, Node: "pve1", UID: pvetest.UIDA})
-		if err != nil || look.Standing != Unreachable || look.Node != "pve1" {
+		if err != nil || look.Ownership != Unreachable || look.Node != "pve1" {
 			t.Errorf("guest %d: %+v, %v", vmid, look, err)
 		}
 	}
@@ -110,7 +110,7 @@ func TestInspectManyShareTheLists(t *testing.T) {
 		all.Go(func() {
 			guest := Guest{VMID: 10000 + i, Node: "pve1", UID: pvetest.UIDA}
 			look, err := c.Inspect(t.Context(), guest)
-			if err != nil || look.Standing != Ours || !look.Status.Running() {
+			if err != nil || look.Ownership != Ours || !look.Status.Running() {
 				t.Errorf("guest %d: %+v, %v", guest.VMID, look, err)
 			}
 		})

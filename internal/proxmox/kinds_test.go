@@ -163,7 +163,7 @@ func TestServiceState(t *testing.T) {
 	if _, err := c.VMs.ServiceState(tire(t, c), target, "sshd"); !errors.Is(err, context.Canceled) {
 		t.Errorf("when the context ends: %v", err)
 	}
-	if _, err := c.Gate.Probe(t.Context(), 10000); !HasStanding(err, Stranger) {
+	if _, err := c.Gate.Probe(t.Context(), 10000); !HasOwnership(err, Stranger) {
 		t.Errorf("a stranger: %v", err)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
@@ -30,7 +31,7 @@ func (c *Client) MarkNoting(ctx context.Context, guest Guest, note func(descript
 			return false, err
 		}
 		err = c.Guests(guest.GuestKind()).Update(ctx, own, ConfigUpdate{Set: map[string]string{"description": description}})
-		return MayRepeat(err), err
+		return apierrors.CanRetryGuardedChange(err), err
 	})
 }
 
@@ -47,9 +48,9 @@ func (g *Gate) unmarked(ctx context.Context, guest Guest) (*Owned, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case s.standing == Ours:
+	case s.ownership == Ours:
 		return nil, nil
-	case s.standing != Damaged:
+	case s.ownership != Damaged:
 		return nil, g.Refusal(guest, s)
 	case s.config.Template() && !g.c.ofTemplates:
 		return nil, errTemplate
@@ -67,14 +68,14 @@ func (c *Client) Claim(ctx context.Context, guest Guest) error {
 	return c.Retry(ctx, func() (again bool, _ error) {
 		s, err := c.Gate.Look(ctx, guest)
 		switch {
-		case err != nil || s.standing == Unfinished:
+		case err != nil || s.ownership == Unfinished:
 			return false, err
-		case s.standing != Stub || s.config.Lock() != "" || !s.config.IsBlank():
+		case s.ownership != Stub || s.config.Lock() != "" || !s.config.IsBlank():
 			return false, c.Gate.Refusal(guest, s)
 		}
 		marker := codec.Marker{UID: guest.UID, VMID: guest.VMID, Creating: true}
 		err = c.Guests(guest.GuestKind()).Update(ctx, permit(s.seen, s.config), ConfigUpdate{Set: map[string]string{"description": marker.String()}})
-		return MayRepeat(err), err
+		return apierrors.CanRetryGuardedChange(err), err
 	})
 }
 

@@ -45,7 +45,7 @@ func TestMarkRefuses(t *testing.T) {
 	for name, test := range map[string]struct {
 		guest Guest
 		steps []pvetest.Step
-		want  Standing
+		want  Ownership
 	}{
 		"another's marker":      {ourGuest(), pvetest.Steps(pvetest.StrangerHere), Stranger},
 		"another machine":       {ourGuest(), pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(codec.Marker{}, "description", "", "smbios1", "uuid="+pvetest.UIDB))), Stranger},
@@ -57,7 +57,7 @@ func TestMarkRefuses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var refused *OwnershipError
-			if err := script(t, test.steps...).Mark(t.Context(), test.guest); !errors.As(err, &refused) || refused.Standing != test.want {
+			if err := script(t, test.steps...).Mark(t.Context(), test.guest); !errors.As(err, &refused) || refused.Ownership != test.want {
 				t.Errorf("got %v, want %v", err, test.want)
 			}
 		})

@@ -34,8 +34,8 @@ import (
 // cluster every ten seconds.
 const broadcastWait = 15 * time.Second
 
-// standingTimeout bounds the question how a node stands, which it answers from memory.
-const standingTimeout = 30 * time.Second
+// membershipTimeout bounds the question how a node stands, which it answers from memory.
+const membershipTimeout = 30 * time.Second
 
 // learnt is what asking for the quorum has shown, beyond the answer.
 type learnt struct {
@@ -95,12 +95,12 @@ func (c *Client) Seek(ctx context.Context, look func(context.Context) (there boo
 	return look(c.Proving(ctx))
 }
 
-// askStanding asks an endpoint how its node stands, and whether it belongs to the
+// askMembership asks an endpoint how its node stands, and whether it belongs to the
 // cluster that was configured.
-func (c *Client) askStanding(ctx context.Context, on wire.Endpoint) (wire.Membership, error) {
+func (c *Client) askMembership(ctx context.Context, on wire.Endpoint) (wire.Membership, error) {
 	m := wire.Membership{Asked: c.Clock.Now()}
 	// The call that led here may be under a deadline, but not under its guard.
-	bounded, cancel := context.WithTimeout(wire.Guarded(ctx), standingTimeout)
+	bounded, cancel := context.WithTimeout(wire.Guarded(ctx), membershipTimeout)
 	defer cancel()
 	var status ClusterStatus
 	path := at("cluster", "status")
@@ -128,7 +128,7 @@ func (c *Client) readStatus(ctx context.Context, status ClusterStatus, on wire.E
 		var live HAStatus
 		err := on.Get(ctx, at("cluster", "ha", "status", "current"), &live)
 		switch _, answered := apierrors.Answer(err); {
-		case err != nil && (!answered || apierrors.IsTransient(err)):
+		case err != nil && (!answered || apierrors.CanRetryRead(err)):
 			return err
 		case err != nil:
 			unchecked = true

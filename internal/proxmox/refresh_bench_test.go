@@ -96,7 +96,7 @@ func BenchmarkRefresh(b *testing.B) {
 		}
 		tenAtOnce(func(vmid int) {
 			look, err := c.Inspect(b.Context(), Guest{VMID: vmid, Node: "pve1", UID: pvetest.UIDA})
-			if err != nil || look.Standing != Ours || !look.Status.Running() {
+			if err != nil || look.Ownership != Ours || !look.Status.Running() {
 				b.Errorf("guest %d: %+v, %v", vmid, look, err)
 			}
 		})

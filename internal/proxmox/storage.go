@@ -232,7 +232,7 @@ func (s *StorageService) Delete(ctx context.Context, node, volid string) error {
 	// name is never given to another file.
 	return s.c.Retry(ctx, func() (again bool, err error) {
 		err = s.remove(ctx, node, storage, volid)
-		return ctx.Err() == nil && apierrors.MayPass(err), err
+		return ctx.Err() == nil && apierrors.CanRetryChange(err), err
 	})
 }
 
@@ -268,7 +268,7 @@ func (s *StorageService) DeleteFile(ctx context.Context, node string, file Volum
 			return false, &OtherFileError{Meant: file, Found: found}
 		}
 		err = s.remove(ctx, node, storage, file.VolID)
-		return ctx.Err() == nil && apierrors.MayPass(err), err
+		return ctx.Err() == nil && apierrors.CanRetryChange(err), err
 	})
 }
 

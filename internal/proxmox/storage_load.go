@@ -290,7 +290,7 @@ func (s *StorageService) load(ctx context.Context, to File, from Source, before 
 			return err
 		})
 		if !apierrors.IsLostAnswer(err) && !apierrors.IsFolderGone(err) {
-			return ctx.Err() == nil && apierrors.MayPass(err), err
+			return ctx.Err() == nil && apierrors.CanRetryChange(err), err
 		}
 		if apierrors.IsLostAnswer(err) {
 			to.Node = s.nearer(ctx, to.Node, to.Storage)

@@ -93,7 +93,7 @@ func (s *StorageService) store(ctx context.Context, u Upload, failed *StoreError
 			return false, err
 		}
 		if !apierrors.IsLostAnswer(err) && !apierrors.IsFolderGone(err) {
-			return ctx.Err() == nil && apierrors.MayPass(err), err
+			return ctx.Err() == nil && apierrors.CanRetryChange(err), err
 		}
 		if attempts++; ctx.Err() != nil || attempts >= storeAttempts {
 			return false, err

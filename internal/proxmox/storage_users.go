@@ -143,7 +143,7 @@ func (v *volumeCensus) ask(ctx context.Context, guest Resource) {
 		err = fmt.Errorf("%s may use %s: %w", NameGuest(guestconfig.KindVM, guest.VMID, guest.Name, guest.Node), v.volid, err)
 	}
 	switch {
-	case apierrors.IsUnavailable(err), HasStanding(err, Unreachable):
+	case apierrors.IsUnavailable(err), HasOwnership(err, Unreachable):
 		v.unasked = append(v.unasked, err)
 	case err != nil:
 		v.errs = append(v.errs, err)
@@ -195,7 +195,7 @@ func (c *Client) readDrives(ctx context.Context, node string, vmid int) (*guestc
 func (c *Client) ConfigElsewhere(ctx context.Context, guest Resource) (*guestconfig.Config, error) {
 	where := Guest{Kind: guestconfig.Kind(guest.Type), VMID: guest.VMID}
 	s, err := c.Gate.Look(ctx, where)
-	if err == nil && s.standing == Unreachable {
+	if err == nil && s.ownership == Unreachable {
 		err = c.Gate.Refusal(where, s)
 	}
 	return s.config, err

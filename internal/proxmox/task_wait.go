@@ -63,7 +63,7 @@ func (s *TaskService) Wait(ctx context.Context, upid codec.UPID, o WaitOptions) 
 			return w.finish(ctx, status.ExitStatus)
 		case ctx.Err() != nil:
 			return TaskResult{}, &apierrors.InterruptedError{UPID: upid, Err: ctx.Err()}
-		case err != nil && !apierrors.Passes(err):
+		case err != nil && !apierrors.CanKeepPolling(err):
 			return TaskResult{}, fmt.Errorf("waiting for task %s: %w", upid, err)
 		}
 		w.progress(ctx)

@@ -119,7 +119,7 @@ func TestTrust(t *testing.T) {
 			if !errors.As(err, &refused) || !strings.Contains(refused.Problem, test.problem) || !strings.Contains(refused.Remedy, test.remedy) {
 				t.Errorf("error %v", err)
 			}
-			if apierrors.IsUnavailable(err) || apierrors.IsNotBegun(err) {
+			if apierrors.IsUnavailable(err) || apierrors.CanResendChange(err) {
 				t.Error("a certificate that is not trusted passes for a node that is away")
 			}
 		})

@@ -168,8 +168,8 @@ func TestMutations(t *testing.T) {
 		"no worker":                  {clone, cloning, []reply{failure(500, "got no worker upid - start worker failed"), data(upid)}, 1, apierrors.IsNoWorker},
 		"lock, in a heavy task":      {clone, inTask, []reply{timeout, data(upid)}, 1, apierrors.IsLockTimeout},
 		"guarded, lost":              {update, updating, []reply{lost(), data("null")}, 1, apierrors.IsLostAnswer},
-		"guarded, lock":              {update, updating, []reply{timeout, data("null")}, 1, apierrors.IsNotBegun},
-		"guarded, node not reached":  {update, updating, []reply{failure(595, "No route to host"), data("null")}, 1, apierrors.IsNotBegun},
+		"guarded, lock":              {update, updating, []reply{timeout, data("null")}, 1, apierrors.CanResendChange},
+		"guarded, node not reached":  {update, updating, []reply{failure(595, "No route to host"), data("null")}, 1, apierrors.CanResendChange},
 		"guarded, changed meanwhile": {update, updating, []reply{failure(500, "checksum mismatch (file change by other user?)")}, 1, apierrors.IsDigestMismatch},
 	}
 	for name, test := range tests {
@@ -314,7 +314,7 @@ func TestNobodyAnswers(t *testing.T) {
 		o.Retry.Patience = time.Second
 	})
 	_, err := c.Cluster.Version(t.Context())
-	if !apierrors.IsUnavailable(err) || !apierrors.IsNotBegun(err) || !strings.Contains(err.Error(), first) || !strings.Contains(err.Error(), second) {
+	if !apierrors.IsUnavailable(err) || !apierrors.CanResendChange(err) || !strings.Contains(err.Error(), first) || !strings.Contains(err.Error(), second) {
 		t.Errorf("error %v", err)
 	}
 }
@@ -398,7 +398,7 @@ func TestEndpointIsLostWhileChecked(t *testing.T) {
 				t.Errorf("elsewhere: %v, %q, %q", err, first.calls(), second.calls())
 			}
 			alone := first.client(t, func(o *Options) { o.Cluster, o.Retry.Patience = "dc1", 1 })
-			if err := alone.Pools.Create(t.Context(), "x", ""); !apierrors.IsNotBegun(err) || !apierrors.IsUnavailable(err) || first.count("POST /pools") != 0 {
+			if err := alone.Pools.Create(t.Context(), "x", ""); !apierrors.CanResendChange(err) || !apierrors.IsUnavailable(err) || first.count("POST /pools") != 0 {
 				t.Errorf("alone: %v, %q", err, first.calls())
 			}
 			if err := alone.Pools.Create(t.Context(), "x", ""); err != nil || first.count("POST /pools") != 1 {

@@ -104,7 +104,7 @@ func (a *guestAction) ModifyPlan(ctx context.Context, req action.ModifyPlanReque
 	ctx, cancel := a.WithReadTimeout(ctx)
 	defer cancel()
 	found, err := lifecycle.Find(ctx, a.Data.Client, id, text(ctx, req.Config, "uid"))
-	if proxmox.HasStanding(err, proxmox.Gone) {
+	if proxmox.HasOwnership(err, proxmox.Gone) {
 		return
 	}
 	if err != nil {

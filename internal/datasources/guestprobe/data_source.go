@@ -88,7 +88,7 @@ func (m *model) probe(ctx context.Context, client *proxmox.Client) error {
 	}
 	target, err := client.Gate.Probe(ctx, int(m.VMID.ValueInt64()))
 	var refused *proxmox.OwnershipError
-	if errors.As(err, &refused) && refused.Standing == proxmox.Gone {
+	if errors.As(err, &refused) && refused.Ownership == proxmox.Gone {
 		return fmt.Errorf("there is no VM %d", m.VMID.ValueInt64())
 	}
 	if err != nil {

@@ -54,11 +54,11 @@ func (a *Apply) Save(ctx context.Context, state settings.Document) {
 	explain.AddWarning(a.Diags, "read all settings of "+a.Kind.Describe(state), a.unread)
 	state.Save(ctx, &a.result.Raw, a.Diags)
 	a.SavePrivate(ctx)
-	standing := proxmox.Ours
+	ownership := proxmox.Ours
 	if !state.Provisioned() {
-		standing = proxmox.Unfinished
+		ownership = proxmox.Unfinished
 	}
-	tfbase.SetPrivate(ctx, a.Private, privateStanding, standing.String(), a.Diags)
+	tfbase.SetPrivate(ctx, a.Private, privateOwnership, ownership.String(), a.Diags)
 	SaveIdentity(ctx, a.identity, state, a.Diags)
 }
 

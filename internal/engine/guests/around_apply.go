@@ -133,7 +133,7 @@ func (a *Apply) Release(ctx context.Context) error {
 		err = lifecycle.SuspendHA(ctx, a.Client, a.Guest)
 	}
 	var refused *proxmox.OwnershipError
-	if errors.As(err, &refused) && refused.Standing.Lost() {
+	if errors.As(err, &refused) && refused.Ownership.Lost() {
 		return nil
 	}
 	return err

@@ -44,7 +44,7 @@ type Draft struct {
 	// replacement; else 0.
 	Predecessor int
 	// standing is how the guest stood at the last refresh.
-	standing string
+	ownership string
 	// sameTags is set where the configured tags differ from the guest's only in a case
 	// that the cluster does not keep.
 	sameTags bool
@@ -74,7 +74,7 @@ func (r *Resource) BeginPlan(ctx context.Context, req resource.ModifyPlanRequest
 	d.Applied, d.Known = appliedIn(ctx, d.State, req.Private, d.Diags)
 	d.Adopting, _ = tfbase.GetPrivate[string](ctx, req.Private, privateAdopting, d.Diags)
 	d.Imported, _ = tfbase.GetPrivate[bool](ctx, req.Private, privateImported, d.Diags)
-	d.standing, _ = tfbase.GetPrivate[string](ctx, req.Private, privateStanding, d.Diags)
+	d.ownership, _ = tfbase.GetPrivate[string](ctx, req.Private, privateOwnership, d.Diags)
 	if resp.Diagnostics.HasError() {
 		return ctx, nil, cancel
 	}
@@ -109,7 +109,7 @@ func (d *Draft) NeedsCheck() bool {
 	if d.isGone() || !d.Changes() {
 		return false
 	}
-	if d.standing == proxmox.Damaged.String() && !d.marks() {
+	if d.ownership == proxmox.Damaged.String() && !d.marks() {
 		d.refuseDamaged()
 		return false
 	}

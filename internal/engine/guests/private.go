@@ -28,8 +28,8 @@ const (
 	// privateAdopting holds the uid for a guest without a marker, from its import
 	// until the marker is written.
 	privateAdopting = "adopting"
-	// privateStanding holds how the guest stood at the last refresh.
-	privateStanding = "standing"
+	// privateOwnership holds how the guest stood at the last refresh.
+	privateOwnership = "standing"
 	// privateBirth holds what tells the guest apart when its marker is gone.
 	privateBirth = "birth"
 	// privateApplied and privateDisks hold what the first builds noted there of their

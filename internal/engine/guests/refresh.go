@@ -78,10 +78,10 @@ func lookFor(ctx context.Context, client *proxmox.Client, k *Kind, state setting
 		Client: client, Diags: diags, State: state, Guest: guest, Look: look, Private: resp.Private,
 		Importing: settings.IsNull(state.Values["provisioned"]), kind: k, resp: resp,
 	}
-	tfbase.SetPrivate(ctx, f.Private, privateStanding, look.Standing.String(), diags)
+	tfbase.SetPrivate(ctx, f.Private, privateOwnership, look.Ownership.String(), diags)
 	SaveIdentity(ctx, resp.Identity, state, diags)
 	who, problem := k.Describe(state), look.Err(guest)
-	switch look.Standing {
+	switch look.Ownership {
 	case proxmox.Gone, proxmox.Stranger, proxmox.Ours:
 		return f
 	case proxmox.Unfinished:
@@ -107,7 +107,7 @@ func lookFor(ctx context.Context, client *proxmox.Client, k *Kind, state setting
 
 // Gone reports whether the guest is gone, or another one has its id.
 func (f *Refresh) Gone() bool {
-	return f.Look.Standing == proxmox.Gone || f.Look.Standing == proxmox.Stranger
+	return f.Look.Ownership == proxmox.Gone || f.Look.Ownership == proxmox.Stranger
 }
 
 // Lost says what became of a guest that is gone.
@@ -127,7 +127,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	if f.Importing {
 		r.Purpose = settings.Importing
 		_, reinstalling := lifecycle.SwapOf(config)
-		state.Values["provisioned"] = types.BoolValue(f.Look.Standing != proxmox.Unfinished || reinstalling)
+		state.Values["provisioned"] = types.BoolValue(f.Look.Ownership != proxmox.Unfinished || reinstalling)
 	}
 	f.findPool(ctx, state)
 	state.Put(r.Object(f.kind.Table, "", f.State.Object()))
@@ -165,7 +165,7 @@ func (f *Refresh) Save(ctx context.Context, state settings.Document) {
 }
 
 func (f *Refresh) readMarker(ctx context.Context, state settings.Document) {
-	marked := f.Look.Standing != proxmox.Damaged
+	marked := f.Look.Ownership != proxmox.Damaged
 	state.Values["marked"] = types.BoolValue(marked)
 	if marked && settings.IsNull(state.Values["uid"]) {
 		// The adoption was killed right after it had written the marker.

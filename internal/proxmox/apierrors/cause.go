@@ -3,7 +3,6 @@
 package apierrors
 
 import (
-	"context"
 	"errors"
 	"net/http"
 	"regexp"
@@ -218,26 +217,6 @@ func IsLostAnswer(err error) bool {
 	return errors.As(err, &e)
 }
 
-// IsNotBegun reports whether a call is known not to have begun although it
-// failed for no fault of its own: nobody could be reached, a lock could not be had
-// in time, or it was not sent for it had waited too long. A mutation may be
-// repeated, after ownership was checked again. A task that ran is begun.
-func IsNotBegun(err error) bool {
-	var late *LateError
-	if errors.As(err, &late) {
-		return true
-	}
-	if IsLostAnswer(err) {
-		return false
-	}
-	var connection *ConnectionError
-	if errors.As(err, &connection) {
-		return !connection.Sent
-	}
-	e, ok := Answer(err)
-	return ok && (e.Status == StatusNoConnection || IsLockTimeout(e))
-}
-
 // IsNoWorker reports whether PVE could not start the worker of a task ("got no
 // worker upid", seen on parallel deletes). Nothing had begun when it was seen;
 // look, check ownership again, then repeat.
@@ -328,34 +307,6 @@ func UnknownParams(err error) []string {
 	}
 	slices.Sort(names)
 	return names
-}
-
-// IsTransient reports whether a read may be made again: no answer, or one that
-// says nothing about the object.
-func IsTransient(err error) bool {
-	var tls *TLSError
-	if errors.As(err, &tls) || errors.Is(err, context.Canceled) {
-		return false
-	}
-	e, ok := Answer(err)
-	return IsConnection(err) || ok && (IsGateway(e.Status) || IsLockTimeout(e) || IsOfAnother(e) || says(reasons(e), textInterrupted))
-}
-
-// MayPass reports whether a mutation failed for a reason that passes by itself,
-// or may not have failed at all: the guest has to be looked at, and the same
-// may be tried again.
-func MayPass(err error) bool {
-	return IsLocked(err) || IsLockTimeout(err) || IsNotBegun(err) || IsNoWorker(err) || IsLostAnswer(err)
-}
-
-// Passes reports whether an error while polling says nothing about the task: it
-// goes away when the node is back.
-func Passes(err error) bool {
-	if IsTransient(err) || IsNoQuorum(err) {
-		return true
-	}
-	var e *Error
-	return errors.As(err, &e) && e.Status >= http.StatusInternalServerError && !IsNotImplemented(err)
 }
 
 // IsOfAnother reports whether a call failed over a guest that it did not name, so

@@ -14,9 +14,9 @@ import (
 var predicates = map[string]func(error) bool{
 	"NotFound": IsNotFound, "Locked": IsLocked, "LockTimeout": IsLockTimeout, "Permission": IsPermission,
 	"Exists": IsExists, "Running": IsRunning, "StillRunning": IsStillRunning, "Unavailable": IsUnavailable, "Unauthorized": IsUnauthorized,
-	"Digest": IsDigestMismatch, "NotImplemented": IsNotImplemented, "NotBegun": IsNotBegun, "NoWorker": IsNoWorker,
+	"Digest": IsDigestMismatch, "NotImplemented": IsNotImplemented, "NotBegun": CanResendChange, "NoWorker": IsNoWorker,
 	"Agent": IsAgentUnavailable, "NoStorage": IsNoStorage, "Content": IsContentRefused, "NoBridge": IsNoBridge,
-	"NoSpace": IsNoSpace, "LostAnswer": IsLostAnswer, "NoQuorum": IsNoQuorum, "transient": IsTransient,
+	"NoSpace": IsNoSpace, "LostAnswer": IsLostAnswer, "NoQuorum": IsNoQuorum, "transient": CanRetryRead,
 	"FileTaken": IsFileTaken, "FolderGone": IsFolderGone, "WrongChecksum": IsWrongChecksum,
 }
 

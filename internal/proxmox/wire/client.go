@@ -33,17 +33,17 @@ type Client struct {
 	silent  *silences
 	// http repeats what may be made again. endpoints makes a request a single time, at
 	// an endpoint that it chooses by how their nodes stand.
-	http      http.RoundTripper
-	endpoints *failingOver
-	standings *standings
+	http        http.RoundTripper
+	endpoints   *failingOver
+	memberships *memberships
 	// host stands in a request's URL until an endpoint is chosen.
 	host string
 }
 
-// New builds a client that has at most so many requests in flight, and asks standing how
+// New builds a client that has at most so many requests in flight, and asks probe how
 // the node behind an endpoint stands to its cluster. It makes no request. What is wrong
 // with the connection is added to p, and then the client is good for nothing.
-func New(o Connection, requests int, standing Standing, p *Problems) *Client {
+func New(o Connection, requests int, probe MembershipProbe, p *Problems) *Client {
 	o.setDefaults()
 	hosts := o.endpoints(p)
 	c := &Client{options: o, host: hosts[0], silent: newSilences(o.Retry.Patience)}
@@ -64,10 +64,10 @@ func New(o Connection, requests int, standing Standing, p *Problems) *Client {
 	chain = &limiting{next: chain, slots: make(chan struct{}, single(requests)), clock: o.Clock}
 	chain = &authorizing{next: chain, credentials: credentials}
 	chain = &explaining{next: chain}
-	c.standings = &standings{clock: o.Clock, first: o.Cluster != "", ask: func(ctx context.Context, host string) (Membership, error) {
-		return standing(ctx, Endpoint{Host: host, c: c, chain: chain})
+	c.memberships = &memberships{clock: o.Clock, first: o.Cluster != "", ask: func(ctx context.Context, host string) (Membership, error) {
+		return probe(ctx, Endpoint{Host: host, c: c, chain: chain})
 	}}
-	c.endpoints = &failingOver{next: chain, hosts: hosts, standings: c.standings}
+	c.endpoints = &failingOver{next: chain, hosts: hosts, memberships: c.memberships}
 	c.http = &retrying{next: c.endpoints, policy: o.Retry, clock: o.Clock, silent: c.silent, misses: c.misses}
 	if o.Around != nil {
 		c.http = o.Around(c.http)

@@ -13,9 +13,9 @@ import (
 // connect to the one that is to answer: it may be cut off, and not know yet. A read is
 // also asked of another endpoint when its connection was lost.
 type failingOver struct {
-	next      http.RoundTripper
-	hosts     []string
-	standings *standings
+	next        http.RoundTripper
+	hosts       []string
+	memberships *memberships
 
 	mu      sync.Mutex
 	current int
@@ -30,7 +30,7 @@ func (t *failingOver) RoundTrip(req *http.Request) (*http.Response, error) {
 			return resp, nil
 		}
 		if apierrors.IsNoQuorum(err) || apierrors.HasStatus(err, apierrors.StatusNoConnection) {
-			t.standings.doubt(t.hosts[index], true)
+			t.memberships.doubt(t.hosts[index], true)
 		}
 		if !elsewhere(req, err) {
 			return nil, err
@@ -59,7 +59,7 @@ func elsewhere(req *http.Request, err error) bool {
 // minute, or find one that knows no better than a node without quorum.
 func (t *failingOver) ask(req *http.Request, host string) (*http.Response, error) {
 	node := nodeOf(apiPath(req))
-	stands, err := t.standings.of(req.Context(), host, node)
+	stands, err := t.memberships.of(req.Context(), host, node)
 	switch {
 	case err != nil:
 		return nil, unchecked(req, host, err)
@@ -101,7 +101,7 @@ func (t *failingOver) prefer(index int) {
 // connection that was had and lost, or a gateway's answer, is that question's: for the
 // request it means that the endpoint was not reached.
 func unchecked(req *http.Request, host string, err error) error {
-	if !apierrors.IsTransient(err) {
+	if !apierrors.CanRetryRead(err) {
 		return err
 	}
 	return &apierrors.ConnectionError{Method: req.Method, Path: apiPath(req), Endpoint: host, Err: err}

@@ -126,9 +126,9 @@ func (t *retrying) repeatable(req *http.Request, err error) bool {
 	case req.Context().Err() != nil:
 		return false
 	case isRead(req):
-		return apierrors.IsTransient(err)
+		return apierrors.CanRetryRead(err)
 	default:
-		return !isGuarded(req.Context()) && apierrors.IsNotBegun(err) && (!isImpatient(req.Context()) || !apierrors.IsLockTimeout(err))
+		return !isGuarded(req.Context()) && apierrors.CanResendChange(err) && (!isImpatient(req.Context()) || !apierrors.IsLockTimeout(err))
 	}
 }
 

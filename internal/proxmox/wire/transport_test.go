@@ -152,7 +152,7 @@ func TestLateAfterOtherRequests(t *testing.T) {
 	_ = clock.Sleep(ctx, life+time.Millisecond)
 	<-bound.slots
 	var late *apierrors.LateError
-	if err := <-ended; !errors.As(err, &late) || !apierrors.IsNotBegun(err) || sent != 1 {
+	if err := <-ended; !errors.As(err, &late) || !apierrors.CanResendChange(err) || sent != 1 {
 		t.Errorf("late: %v after %d requests", err, sent)
 	}
 	if err := send(Guarded(t.Context())); err != nil || sent != 2 {

@@ -167,7 +167,7 @@ func (a *containerApply) convert(ctx context.Context) error {
 func prepareTemplateDeletion(ctx context.Context, d *guests.Deletion, guest proxmox.Guest) bool {
 	look, err := d.Client.Inspect(ctx, guest)
 	explain.AddError(d.Diags, "read "+kind.Describe(d.State), err)
-	if look.Standing == proxmox.Ours && !look.Config.Template() {
+	if look.Ownership == proxmox.Ours && !look.Config.Template() {
 		d.Diags.AddError("Cannot destroy "+kind.Describe(d.State)+": it is no longer a template",
 			"It was converted to a container outside Terraform, and is not changed. Remove it from the state with `terraform state rm`.")
 	}

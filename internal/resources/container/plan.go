@@ -90,7 +90,7 @@ func (d *containerDraft) fill(ctx context.Context) {
 
 // check asks the cluster what the plan stands on.
 func (d *containerDraft) check(ctx context.Context, c *guests.Checker) {
-	stands := d.checkStanding(ctx, c)
+	stands := d.checkOwnership(ctx, c)
 	c.CheckValues(ctx)
 	if !stands || !c.CheckPlaced(ctx, d.uses(ctx, c)) {
 		return
@@ -100,9 +100,9 @@ func (d *containerDraft) check(ctx context.Context, c *guests.Checker) {
 	d.checkTemplateStorages(ctx, c)
 }
 
-// checkStanding checks what the container is made from, or what becomes of the one that
+// checkOwnership checks what the container is made from, or what becomes of the one that
 // there is. It reports whether anything else can be asked.
-func (d *containerDraft) checkStanding(ctx context.Context, c *guests.Checker) bool {
+func (d *containerDraft) checkOwnership(ctx context.Context, c *guests.Checker) bool {
 	if d.Creates() {
 		if !c.CheckNew(ctx) {
 			return false

@@ -33,7 +33,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	if unprivileged := f.Look.Config.Get("unprivileged") == "1"; !unprivileged || !settings.IsNull(state.Values["unprivileged"]) {
 		state.Values["unprivileged"] = types.BoolValue(unprivileged)
 	}
-	if f.Look.Standing == proxmox.Unfinished || isHeld(ctx, f) {
+	if f.Look.Ownership == proxmox.Unfinished || isHeld(ctx, f) {
 		state.Values["provisioned"] = types.BoolValue(false)
 	}
 	f.Save(ctx, state)

@@ -76,7 +76,7 @@ func (a *containerApply) had(ctx context.Context) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	if look.Standing.Owned() {
+	if look.Ownership.Owned() {
 		return guests.Wanted(look.Config), a.checkRawLines(ctx, look.Config)
 	}
 	holders, err := lifecycle.Holders(ctx, a.Client, a.Guest)

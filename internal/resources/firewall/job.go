@@ -83,7 +83,7 @@ func (j *job) run(ctx context.Context) error {
 // again reports whether an error means to look at the firewall and go on.
 func again(err error) bool {
 	return errors.Is(err, errMoved) || apierrors.IsDigestMismatch(err) || apierrors.IsLostAnswer(err) ||
-		apierrors.IsNotBegun(err) || apierrors.IsLockTimeout(err) || apierrors.IsExists(err)
+		apierrors.CanResendChange(err) || apierrors.IsLockTimeout(err) || apierrors.IsExists(err)
 }
 
 // change makes one mutation, with a permission of its own.

@@ -80,7 +80,7 @@ func lost(err error) (gone, stranger bool) {
 	case errors.Is(err, errNoGroup):
 		return true, false
 	case errors.As(err, &refusal):
-		return refusal.Standing.Lost(), refusal.Standing == proxmox.Stranger
+		return refusal.Ownership.Lost(), refusal.Ownership == proxmox.Stranger
 	}
 	return false, false
 }

@@ -231,7 +231,7 @@ func (w *wiring) waitUntilUp(ctx context.Context) error {
 		now, err := w.client.Nodes.NetworkConfig(short, w.names["node"])
 		switch {
 		case err != nil:
-			return apierrors.Passes(err), err
+			return apierrors.CanKeepPolling(err), err
 		case now.Waiting != "":
 			lacks = fmt.Errorf("node %s has not applied the change", w.names["node"])
 		case isDown(now.Interface(w.names["iface"])):

@@ -54,7 +54,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		return // What there is now says nothing of the new guest.
 	}
 	guest, err := lifecycle.Find(ctx, r.Data.Client, vmid, "")
-	if proxmox.HasStanding(err, proxmox.Gone) {
+	if proxmox.HasOwnership(err, proxmox.Gone) {
 		return // A guest that is made in the same run is there when the snapshot is made.
 	}
 	if err != nil {
@@ -148,7 +148,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		found, exists, err = lifecycle.SeekSnapshot(ctx, client, &guestconfig.Config{Kind: guest.Kind, Node: guest.Node, VMID: vmid}, name, state.is)
 	}
 	switch {
-	case apierrors.IsUnavailable(err), proxmox.HasStanding(err, proxmox.Unreachable):
+	case apierrors.IsUnavailable(err), proxmox.HasOwnership(err, proxmox.Unreachable):
 		explain.AddWarning(diags, "read the snapshot "+name+"; its last known state is kept", err)
 	case err != nil:
 		explain.AddError(diags, "read the snapshot "+name, err)
@@ -171,7 +171,7 @@ func (m *model) is(s proxmox.Snapshot) bool {
 
 // isLost reports whether the guest that the snapshot was of is no more.
 func isLost(err error) bool {
-	return proxmox.HasStanding(err, proxmox.Gone) || proxmox.HasStanding(err, proxmox.Stranger)
+	return proxmox.HasOwnership(err, proxmox.Gone) || proxmox.HasOwnership(err, proxmox.Stranger)
 }
 
 // Update changes the description, or takes the snapshot again of a guest that was replaced.

@@ -98,7 +98,7 @@ func (d *vmDraft) fill(ctx context.Context) {
 // check asks the cluster what the plan stands on.
 func (d *vmDraft) check(ctx context.Context, c *guests.Checker) {
 	d.relocates = false
-	stands := d.checkStanding(ctx, c)
+	stands := d.checkOwnership(ctx, c)
 	c.CheckValues(ctx)
 	if !stands || !c.CheckPlaced(ctx, d.uses()) {
 		return
@@ -111,9 +111,9 @@ func (d *vmDraft) check(ctx context.Context, c *guests.Checker) {
 	d.checkNode(ctx, c)
 }
 
-// checkStanding checks what the VM is made from, or what becomes of the one that there
+// checkOwnership checks what the VM is made from, or what becomes of the one that there
 // is. It reports whether anything else can be asked.
-func (d *vmDraft) checkStanding(ctx context.Context, c *guests.Checker) bool {
+func (d *vmDraft) checkOwnership(ctx context.Context, c *guests.Checker) bool {
 	if d.Creates() {
 		if !c.CheckNew(ctx) {
 			return false

@@ -86,15 +86,15 @@ func (r *Template) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 
 	switch problem := look.Err(guest); {
-	case look.Standing.Lost():
+	case look.Ownership.Lost():
 		diags.AddWarning(templateKind.Describe(state)+" no longer exists", problem.Error())
 		resp.State.RemoveResource(ctx)
 		return
-	case !look.Standing.Owned():
+	case !look.Ownership.Owned():
 		diags.AddWarning(templateKind.Describe(state)+" cannot be read", problem.Error()+"\n\nIts last known state is kept.")
 		return
 	}
-	if look.Standing == proxmox.Ours && !look.Config.Template() {
+	if look.Ownership == proxmox.Ours && !look.Config.Template() {
 		diags.AddWarning(templateKind.Describe(state)+" is no longer a template", "It was converted to a VM outside Terraform. It is kept in the state, and not destroyed.")
 	}
 	reader := &settings.Reader{Values: guests.Wanted(look.Config), Purpose: settings.Refreshing}
@@ -104,7 +104,7 @@ func (r *Template) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 	state.Put(reader.Object(templateTable, "", state.Object()))
 	state.Values["node"], state.Values["uid"] = types.StringValue(look.Node), types.StringValue(guest.UID)
-	state.Values["provisioned"] = types.BoolValue(look.Standing != proxmox.Unfinished)
+	state.Values["provisioned"] = types.BoolValue(look.Ownership != proxmox.Unfinished)
 	state.Save(ctx, &resp.State.Raw, diags)
 	guests.SaveBirth(ctx, resp.Private, look.Config, diags)
 }
@@ -173,7 +173,7 @@ func (r *Template) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	}
 	look, err := d.Client.Inspect(ctx, templateKind.GuestOf(ctx, d.State, req.Private, d.Diags))
 	explain.AddError(d.Diags, "read "+templateKind.Describe(d.State), err)
-	if look.Standing == proxmox.Ours && !look.Config.Template() {
+	if look.Ownership == proxmox.Ours && !look.Config.Template() {
 		d.Diags.AddError(templateKind.Describe(d.State)+" is no longer a template", "It was converted to a VM outside Terraform, and is left unchanged. "+
 			"Remove it from the state with `terraform state rm`.")
 	}

@@ -65,7 +65,7 @@ func locate(ctx context.Context, client *proxmox.Client, m *model, holder proxmo
 		return lifecycle.HeldVolume{}, err
 	}
 	config := s.Config()
-	if config == nil && !s.Standing().Lost() || s.Standing() == proxmox.Stub {
+	if config == nil && !s.Ownership().Lost() || s.Ownership() == proxmox.Stub {
 		return lifecycle.HeldVolume{}, client.Gate.Refusal(holder, s)
 	}
 	if config == nil {
@@ -77,7 +77,7 @@ func locate(ctx context.Context, client *proxmox.Client, m *model, holder proxmo
 	// Terraform drops private state when the provider is killed in an update.
 	unproven := !holder.Known() && v.Holder.UID == ""
 	switch {
-	case s.Standing() == proxmox.Stranger && (!found || !adopted && !unproven):
+	case s.Ownership() == proxmox.Stranger && (!found || !adopted && !unproven):
 		return v, fmt.Errorf("%w: %w", errGone, client.Gate.Refusal(holder, s))
 	case found && unproven && holder.UID != "":
 		return v, fmt.Errorf("%s has %s but no marker. If it is the volume's holder, add this line to its notes: %s", holder, v.ID(), codec.Marker{UID: holder.UID, VMID: holder.VMID})
@@ -107,7 +107,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	case errors.Is(err, errGone):
 		diags.AddWarning("The "+state.String()+" was deleted outside Terraform", err.Error())
 		resp.State.RemoveResource(ctx)
-	case proxmox.HasStanding(err, proxmox.Unreachable), proxmox.HasStanding(err, proxmox.Stub):
+	case proxmox.HasOwnership(err, proxmox.Unreachable), proxmox.HasOwnership(err, proxmox.Stub):
 		explain.AddWarning(diags, "read "+state.String()+"; its last known state is kept", err)
 	case err != nil:
 		explain.AddError(diags, "read "+state.String(), err)

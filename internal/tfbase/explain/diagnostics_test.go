@@ -151,32 +151,32 @@ func TestAddError(t *testing.T) {
 			[]string{"UPID:pve1:", "timeouts"},
 		},
 		"a stranger": {
-			&proxmox.OwnershipError{Standing: proxmox.Stranger, VMID: 20000, Node: "pve1", UID: "7d9c1f6e-0000-4000-8000-000000000001", Detail: "it carries another guest's marker"},
+			&proxmox.OwnershipError{Ownership: proxmox.Stranger, VMID: 20000, Node: "pve1", UID: "7d9c1f6e-0000-4000-8000-000000000001", Detail: "it carries another guest's marker"},
 			[]string{"not managed by this provider"},
 			[]string{"VM 20000", "another guest's marker", "Nothing was done", "shows the original guest as deleted"},
 		},
 		"a stranger that nobody took for ours": {
-			&proxmox.OwnershipError{Standing: proxmox.Stranger, VMID: 20000, Node: "pve1", Detail: "it carries no marker"},
+			&proxmox.OwnershipError{Ownership: proxmox.Stranger, VMID: 20000, Node: "pve1", Detail: "it carries no marker"},
 			[]string{"not managed by this provider"},
 			[]string{"VM 20000 on pve1 is an unmanaged guest", "Nothing was done", "adopt:20000"},
 		},
 		"a guest that is gone": {
-			&proxmox.OwnershipError{Standing: proxmox.Gone, VMID: 20000, UID: "7d9c1f6e-0000-4000-8000-000000000001"},
+			&proxmox.OwnershipError{Ownership: proxmox.Gone, VMID: 20000, UID: "7d9c1f6e-0000-4000-8000-000000000001"},
 			[]string{"does not exist any more"},
 			[]string{"The next plan shows it as deleted"},
 		},
 		"a guest that never was": {
-			&proxmox.OwnershipError{Standing: proxmox.Gone, VMID: 20000},
+			&proxmox.OwnershipError{Ownership: proxmox.Gone, VMID: 20000},
 			[]string{"there is no such guest"},
 			[]string{"VM 20000 does not exist.", "Check its VMID"},
 		},
 		"a damaged marker": {
-			&proxmox.OwnershipError{Standing: proxmox.Damaged, VMID: 20000, UID: "7d9c1f6e-0000-4000-8000-000000000001"},
+			&proxmox.OwnershipError{Ownership: proxmox.Damaged, VMID: 20000, UID: "7d9c1f6e-0000-4000-8000-000000000001"},
 			[]string{"marker is missing"},
 			[]string{"terraform-proxmox-uid=7d9c1f6e-0000-4000-8000-000000000001/20000", "restore_marker = true", "add the marker"},
 		},
 		"a guest that may not be read": {
-			&proxmox.OwnershipError{Standing: proxmox.Unreadable, VMID: 20000},
+			&proxmox.OwnershipError{Ownership: proxmox.Unreadable, VMID: 20000},
 			[]string{"may not read"},
 			[]string{"VM.Audit on /vms/20000"},
 		},
@@ -218,7 +218,7 @@ func TestAddError(t *testing.T) {
 			[]string{"backup", "qm unlock"},
 		},
 		"a lock that nobody lifts": {
-			&lifecycle.AbandonedError{VMID: 20007, Node: "pve1", Err: &proxmox.OwnershipError{Standing: proxmox.Stub, VMID: 20007, Node: "pve1"}},
+			&lifecycle.AbandonedError{VMID: 20007, Node: "pve1", Err: &proxmox.OwnershipError{Ownership: proxmox.Stub, VMID: 20007, Node: "pve1"}},
 			[]string{"stale lock"},
 			[]string{"qm unlock 20007", "root on node pve1"},
 		},

@@ -115,7 +115,7 @@ func toolOf(kind guestconfig.Kind) string {
 }
 
 func standingCause(refusal *proxmox.OwnershipError) string {
-	switch refusal.Standing {
+	switch refusal.Ownership {
 	case proxmox.Damaged:
 		return "the guest's ownership marker is missing"
 	case proxmox.Stub:
@@ -139,7 +139,7 @@ func standingCause(refusal *proxmox.OwnershipError) string {
 }
 
 func standingRemedy(refusal *proxmox.OwnershipError) string {
-	switch refusal.Standing {
+	switch refusal.Ownership {
 	case proxmox.Damaged:
 		return "The line that marks the guest as managed by this provider was deleted from its description. " +
 			"Set restore_marker = true in the guest's own resource, or add the marker to the guest's description (Notes) on a line of its own, and apply again."

@@ -10,13 +10,13 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// standingLife is how long what a node said of its standing is good for: for calls
+// membershipLife is how long what a node said of its membership is good for: for calls
 // that prove nothing, where it is in doubt, and for those of one proof.
-const standingLife = 5 * time.Second
+const membershipLife = 5 * time.Second
 
-// Standing asks an endpoint how its node stands to its cluster, and whether that is the
+// MembershipProbe asks an endpoint how its node stands to its cluster, and whether that is the
 // cluster that was configured.
-type Standing func(ctx context.Context, at Endpoint) (Membership, error)
+type MembershipProbe func(ctx context.Context, at Endpoint) (Membership, error)
 
 // Endpoint is one endpoint, which is asked a single time.
 type Endpoint struct {
@@ -72,7 +72,7 @@ func IsProving(ctx context.Context) bool { return ctx.Value(provingKey{}) != nil
 func (c *Client) CheckQuorum(ctx context.Context) error {
 	var none error
 	for _, index := range c.endpoints.order() {
-		m, err := c.standings.of(ctx, c.endpoints.hosts[index], "")
+		m, err := c.memberships.of(ctx, c.endpoints.hosts[index], "")
 		if err == nil && m.NoQuorum == nil {
 			return nil
 		}
@@ -90,25 +90,25 @@ func (c *Client) AnswersWithQuorum(ctx context.Context) bool {
 	if c.endpoints.order()[0] != 0 {
 		return false
 	}
-	m, err := c.standings.of(c.Proving(ctx), c.endpoints.hosts[0], "")
+	m, err := c.memberships.of(c.Proving(ctx), c.endpoints.hosts[0], "")
 	return err == nil && m.NoQuorum == nil
 }
 
-// standings remembers for a while how the endpoints' nodes stand.
-type standings struct {
+// memberships remembers for a while how the endpoints' nodes stand.
+type memberships struct {
 	ask   func(ctx context.Context, host string) (Membership, error)
 	clock Clock
 	// first is set where each endpoint is to be asked before its first use.
 	first bool
 
 	mu    sync.Mutex
-	hosts map[string]*standing
+	hosts map[string]*lastMembership
 	// doubts are the endpoints whose nodes may be cut off, or see that others are.
 	doubts map[string]bool
 }
 
 // doubt notes whether an endpoint's node is to be asked before the next call.
-func (s *standings) doubt(host string, doubtful bool) {
+func (s *memberships) doubt(host string, doubtful bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.doubts == nil {
@@ -117,15 +117,15 @@ func (s *standings) doubt(host string, doubtful bool) {
 	s.doubts[host] = doubtful
 }
 
-func (s *standings) doubted(host string) bool {
+func (s *memberships) doubted(host string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	doubtful, known := s.doubts[host]
 	return doubtful || !known && s.first
 }
 
-// standing is what one endpoint said last. Who holds the turn may ask, and write.
-type standing struct {
+// lastMembership is what one endpoint said last. Who holds the turn may ask, and write.
+type lastMembership struct {
 	turn chan struct{}
 	said Membership
 	// err is why it last said nothing, and failed when that was known.
@@ -135,13 +135,13 @@ type standing struct {
 
 // of is how an endpoint's node stands, good enough for a call that the given node is
 // to answer through it.
-func (s *standings) of(ctx context.Context, host, node string) (Membership, error) {
+func (s *memberships) of(ctx context.Context, host, node string) (Membership, error) {
 	now := s.clock.Now()
 	since, proving := ctx.Value(provingKey{}).(time.Time)
 	if !proving && !s.doubted(host) {
 		return Membership{}, nil
 	}
-	if recent := now.Add(-standingLife); since.Before(recent) {
+	if recent := now.Add(-membershipLife); since.Before(recent) {
 		since = recent
 	}
 	m, err := s.since(ctx, host, since)
@@ -157,7 +157,7 @@ func (s *standings) of(ctx context.Context, host, node string) (Membership, erro
 
 // since is what an endpoint's node said at that time or later. One caller asks for all
 // who wait.
-func (s *standings) since(ctx context.Context, host string, since time.Time) (Membership, error) {
+func (s *memberships) since(ctx context.Context, host string, since time.Time) (Membership, error) {
 	of, came := s.at(host), s.clock.Now()
 	select {
 	case of.turn <- struct{}{}:
@@ -181,14 +181,14 @@ func (s *standings) since(ctx context.Context, host string, since time.Time) (Me
 	return m, err
 }
 
-func (s *standings) at(host string) *standing {
+func (s *memberships) at(host string) *lastMembership {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.hosts == nil {
-		s.hosts = map[string]*standing{}
+		s.hosts = map[string]*lastMembership{}
 	}
 	if s.hosts[host] == nil {
-		s.hosts[host] = &standing{turn: make(chan struct{}, 1)}
+		s.hosts[host] = &lastMembership{turn: make(chan struct{}, 1)}
 	}
 	return s.hosts[host]
 }

@@ -11,15 +11,15 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Standing is how a guest stands to what is known of it.
-type Standing int
+// Ownership is what a read has found out about a guest: whether it is ours, and whether it exists.
+type Ownership int
 
-// The standings. Only Ours and Unfinished may be changed. Stranger and Gone
+// The ownership states. Only Ours and Unfinished may be changed. Stranger and Gone
 // mean that the guest which was made here is no more; all the others that it
 // has to be kept in mind, whatever can be proven just now.
 const (
 	// Ours carries our marker.
-	Ours Standing = iota + 1
+	Ours Ownership = iota + 1
 	// Unfinished carries our marker, and its creation has not come to its end.
 	Unfinished
 	// Damaged has lost its marker's line, but is our guest by its smbios1 UUID
@@ -40,29 +40,29 @@ const (
 	OutOfRange
 )
 
-var standingNames = map[Standing]string{
+var ownershipNames = map[Ownership]string{
 	Ours: "ours", Unfinished: "unfinished", Damaged: "damaged", Stub: "stub", Stranger: "stranger",
 	Gone: "gone", Unreadable: "unreadable", Unreachable: "unreachable", OutOfRange: "out of range",
 }
 
-func (s Standing) String() string {
-	if name, ok := standingNames[s]; ok {
+func (s Ownership) String() string {
+	if name, ok := ownershipNames[s]; ok {
 		return name
 	}
-	return fmt.Sprintf("Standing(%d)", int(s))
+	return fmt.Sprintf("Ownership(%d)", int(s))
 }
 
 // Owned reports whether the guest may be changed.
-func (s Standing) Owned() bool { return s == Ours || s == Unfinished }
+func (s Ownership) Owned() bool { return s == Ours || s == Unfinished }
 
 // Lost reports whether the guest that was made here is no more.
-func (s Standing) Lost() bool { return s == Stranger || s == Gone }
+func (s Ownership) Lost() bool { return s == Stranger || s == Gone }
 
 // OwnershipError is the gate's refusal.
 type OwnershipError struct {
-	Standing Standing
-	Kind     guestconfig.Kind
-	VMID     int
+	Ownership Ownership
+	Kind      guestconfig.Kind
+	VMID      int
 	// Node is where the guest was seen, if it was.
 	Node string
 	// UID is the one that was looked for, "" where any guest of ours would do.
@@ -82,7 +82,7 @@ func (e *OwnershipError) Error() string {
 func (e *OwnershipError) text() string {
 	guest := NameGuest(e.Kind, e.VMID, "", e.Node)
 	line := codec.Marker{UID: e.UID, VMID: e.VMID}.String()
-	switch e.Standing {
+	switch e.Ownership {
 	case Damaged:
 		return guest + " is managed by this provider according to " + birthmark(e.Kind) + ", but the marker is gone from its description; " +
 			"it is left alone until the description has this line again: " + line
@@ -133,10 +133,10 @@ func NameGuest(kind guestconfig.Kind, vmid int, name, node string) string {
 // Sight is what a look at a guest has found. Only the gate makes one that is worth
 // anything: it grants permissions on it.
 type Sight struct {
-	standing Standing
-	node     string
-	config   *guestconfig.Config
-	detail   string
+	ownership Ownership
+	node      string
+	config    *guestconfig.Config
+	detail    string
 	// seen is the guest that was read, and used is set once a permission was granted on
 	// it: one look is good for one.
 	seen grant
@@ -145,8 +145,8 @@ type Sight struct {
 	read time.Time
 }
 
-// Standing is how the guest stands to what is known of it.
-func (s Sight) Standing() Standing { return s.standing }
+// Ownership is how the guest stands to what is known of it.
+func (s Sight) Ownership() Ownership { return s.ownership }
 
 // Node is where the guest was seen, "" where it was not.
 func (s Sight) Node() string { return s.node }
@@ -166,19 +166,19 @@ func judge(guest Guest, config *guestconfig.Config) Sight {
 	marker, marked := config.Marker()
 	switch {
 	case marked && guest.UID != "" && marker.UID == guest.UID && marker.Creating:
-		s.standing = Unfinished
+		s.ownership = Unfinished
 	case marked && guest.UID != "" && marker.UID == guest.UID:
-		s.standing = Ours
+		s.ownership = Ours
 	case marked:
-		s.standing, s.detail = Stranger, "it carries another guest's marker, uid "+marker.UID
+		s.ownership, s.detail = Stranger, "it carries another guest's marker, uid "+marker.UID
 	case sameMachine(guest, config):
-		s.standing = Damaged
+		s.ownership = Damaged
 	case IsStub(guest, config):
-		s.standing, s.detail = Stub, "lock: "+config.Lock()
+		s.ownership, s.detail = Stub, "lock: "+config.Lock()
 	case codec.HasMarker(config.Description()):
-		s.standing, s.detail = Stranger, "its marker is a copy of another guest's"
+		s.ownership, s.detail = Stranger, "its marker is a copy of another guest's"
 	default:
-		s.standing, s.detail = Stranger, "it carries no marker"
+		s.ownership, s.detail = Stranger, "it carries no marker"
 	}
 	return s
 }
@@ -212,10 +212,10 @@ func IsStub(guest Guest, config *guestconfig.Config) bool {
 	}
 }
 
-// HasStanding reports whether the gate refused a guest for how it stands.
-func HasStanding(err error, standing Standing) bool {
+// HasOwnership reports whether the gate refused a guest for how it stands.
+func HasOwnership(err error, ownership Ownership) bool {
 	var refused *OwnershipError
-	return errors.As(err, &refused) && refused.Standing == standing
+	return errors.As(err, &refused) && refused.Ownership == ownership
 }
 
 // LockedError says that the guest is held by an operation of PVE.

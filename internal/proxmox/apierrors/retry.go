@@ -1,0 +1,57 @@
+package apierrors
+
+import (
+	"context"
+	"errors"
+	"net/http"
+)
+
+// CanResendChange reports whether a change certainly did not start, for no fault of its own:
+// no node was reached, a lock timed out, or the request waited too long to be sent. It may be
+// sent again once ownership is checked again. A task that ran has started.
+func CanResendChange(err error) bool {
+	var late *LateError
+	if errors.As(err, &late) {
+		return true
+	}
+	if IsLostAnswer(err) {
+		return false
+	}
+	var connection *ConnectionError
+	if errors.As(err, &connection) {
+		return !connection.Sent
+	}
+	e, ok := Answer(err)
+	return ok && (e.Status == StatusNoConnection || IsLockTimeout(e))
+}
+
+// CanRetryRead reports whether a read may be sent again: there was no response, or one that
+// says nothing about the object.
+func CanRetryRead(err error) bool {
+	var tls *TLSError
+	if errors.As(err, &tls) || errors.Is(err, context.Canceled) {
+		return false
+	}
+	e, ok := Answer(err)
+	return IsConnection(err) || ok && (IsGateway(e.Status) || IsLockTimeout(e) || IsOfAnother(e) || says(reasons(e), textInterrupted))
+}
+
+// CanRetryChange reports whether a change failed for a temporary reason, or may not have
+// failed at all. Read the object first, then try again.
+func CanRetryChange(err error) bool {
+	return IsLocked(err) || IsLockTimeout(err) || CanResendChange(err) || IsNoWorker(err) || IsLostAnswer(err)
+}
+
+// CanKeepPolling reports whether a wait may go on after a failed poll: the error says nothing
+// about the task, and ends when the node is back.
+func CanKeepPolling(err error) bool {
+	if CanRetryRead(err) || IsNoQuorum(err) {
+		return true
+	}
+	var e *Error
+	return errors.As(err, &e) && e.Status >= http.StatusInternalServerError && !IsNotImplemented(err)
+}
+
+// CanRetryGuardedChange is [CanRetryChange] for a change that carries a digest: it is also
+// tried again where somebody else wrote first.
+func CanRetryGuardedChange(err error) bool { return CanRetryChange(err) || IsDigestMismatch(err) }
