@@ -168,7 +168,9 @@ func TestSourceAddress(t *testing.T) {
 				continue
 			}
 			seen++
-			if match[1] != want {
+			// A migration guide also names the provider that it comes from.
+			owner, _, _ := strings.Cut(match[1], "/")
+			if match[1] != want && path.Base(file) != "coming-from-"+strings.ToLower(owner)+".md" {
 				t.Errorf("%s: source %q, but the provider is %q", file, match[1], want)
 			}
 		}
