@@ -46,7 +46,7 @@ func changing(n *node, w *cli.Workspace) []step {
 	l := &lifecycle{n: n, w: w, stranger: n.first + (n.last-n.first)/2}
 	return []step{
 		{name: "range is free", do: l.demandFree},
-		{name: "make a stranger", do: l.makeStranger},
+		{name: "create an unmanaged VM", do: l.makeStranger},
 		{name: "create", do: l.create},
 		{name: "second plan is empty", do: l.planEmpty},
 		{name: "change in place", do: l.change},

@@ -54,14 +54,14 @@ func (k Table) guide() string {
 
 // comesAndGoes says when a group's devices do so.
 func (k Table) comesAndGoes(g *settings.Group) string {
-	const taken = "One that is no longer configured is taken away"
+	const taken = "Removing it from the configuration removes it from the guest"
 	switch {
 	case g.Lasting:
 		return "\nIt is always there, and stays when it is no longer configured.\n"
 	case g.Slots != nil:
-		return fmt.Sprintf("\nA device that comes or goes: %s. %s%s.\n", running(g.Live), taken, k.Removals[g.Name])
+		return fmt.Sprintf("\nAdding or removing a device takes effect: %s. %s%s.\n", running(g.Live), taken, k.Removals[g.Name])
 	case g.Device != "":
-		return fmt.Sprintf("\nThe device comes and goes with the next start. %s%s.\n", taken, k.Removals[g.Name])
+		return fmt.Sprintf("\nAdding or removing the device takes effect at the next start. %s%s.\n", taken, k.Removals[g.Name])
 	}
 	return ""
 }
@@ -144,7 +144,7 @@ func running(l settings.Live) string {
 	case settings.AtOnce:
 		return "at once"
 	case settings.Unnoticed:
-		return "next start, which PVE does not tell"
+		return "next start; not shown as pending"
 	case settings.MostlyAtOnce:
 		return "mostly at once, see its description"
 	case settings.HotplugDisk:
@@ -179,7 +179,7 @@ func notes(s *settings.Setting) []string {
 		notes = append(notes, "PVE "+s.Since+" and later")
 	}
 	if s.Fixed {
-		notes = append(notes, "fixed once it is made")
+		notes = append(notes, "cannot change after creation")
 	}
 	if s.Buses != nil {
 		notes = append(notes, strings.Join(s.Buses, ", ")+" only")
