@@ -2,7 +2,7 @@ package pvelab
 
 import "path"
 
-// The recorder's unrecorded steps in the topics about what stands around guests.
+// The recorder's unrecorded steps in the topics about cluster and node objects.
 func init() {
 	unrecorded["05"][92] = []step{lastJob(92)}
 	bridges := []step{

@@ -90,7 +90,7 @@ func TestAccChaos(t *testing.T) {
 	if os.Getenv("CHAOS_SECONDS") == "" {
 		t.Skip("goes on for as long as CHAOS_SECONDS says: see make chaos")
 	}
-	acctest.NeedLab(t, "TestAccStorm is what a real node can bear")
+	acctest.NeedLab(t, "TestAccStorm is the part that can run on a real node")
 	t.Parallel()
 	seed := number(t, "CHAOS_SEED", uint64(time.Now().UnixNano()))
 	t.Logf("CHAOS_SEED=%d", seed)

@@ -5,7 +5,7 @@
 // checks that no guest or volume of others was touched, no guest of ours was lost or
 // doubled, no volume was lost, no guest runs that was reported fenced, and no secret
 // was printed. When the trouble ends, a few more applies have to leave an empty plan, and a
-// destruction nothing. TestAccStorm is what of this a real node can bear.
+// destruction nothing. TestAccStorm is the part that can run on a real node.
 //
 // CHAOS_SECONDS is how long it goes on, CHAOS_SEED which random numbers it draws: the
 // same rounds, though not to the millisecond. A trial that fails writes its rounds,

@@ -31,7 +31,7 @@ type storm struct {
 	tally     map[string]int
 }
 
-// TestAccStorm is the part of the chaos that a real node can bear. Where commands for
+// TestAccStorm is the part of the chaos that can run on a real node. Where commands for
 // it are given, nodes die, are cut off and freeze between the rounds: see nodeTroubles.
 func TestAccStorm(t *testing.T) {
 	if os.Getenv("CHAOS_SECONDS") == "" {

@@ -31,9 +31,9 @@ func attributesOf(s *tfjson.ProviderSchema, block *hclsyntax.Block) map[string]*
 	switch {
 	case block.Type == "provider":
 		return s.ConfigSchema.Block.Attributes
-	case block.Type == "resource" && len(block.Labels) > 0:
+	case block.Type == "resource" && len(block.Labels) > 0 && s.ResourceSchemas[block.Labels[0]] != nil:
 		return s.ResourceSchemas[block.Labels[0]].Block.Attributes
-	case block.Type == "data" && len(block.Labels) > 0:
+	case block.Type == "data" && len(block.Labels) > 0 && s.DataSourceSchemas[block.Labels[0]] != nil:
 		return s.DataSourceSchemas[block.Labels[0]].Block.Attributes
 	}
 	return nil

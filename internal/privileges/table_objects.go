@@ -2,7 +2,7 @@ package privileges
 
 import "slices"
 
-// objects are what stands around guests, by the names of their resources. What each takes
+// objects are cluster and node objects, by the names of their resources. What each takes
 // is tried by the tests of those.
 var objects = []Capability{
 	{

@@ -262,7 +262,7 @@ func TestListSeedsBesideGaps(t *testing.T) {
 		{func() {
 			check(t, lab.Faults().NodeOffline("pve3"))
 			fail("/nodes/pve1/storage/local/content", 500, "no such file")
-		}, nil, 1, []string{"pve3 alone sees", "storage local on node pve1"}},
+		}, nil, 1, []string{"only node pve3 can read", "storage local on node pve1"}},
 		{func() {}, protocol.Object{"storage": "seeds", "node": "pve1"}, 1, nil},
 		// From now on nobody asks pve2, where the VM of the other seed is.
 		{func() { fail("/nodes/pve2/qemu/20002/pending", 595, "No route to host") }, protocol.Object{"storage": "seeds", "node": "pve1"}, 1, nil},

@@ -20,8 +20,8 @@ import (
 func (p *proxmoxProvider) Schema(_ context.Context, _ provider.SchemaRequest, resp *provider.SchemaResponse) {
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Manages [Proxmox VE](https://www.proxmox.com/proxmox-ve) 8.4 and 9 through its API: virtual machines, containers, images, storage, networks, firewalls, backups, high availability, users and certificates.\n\n" +
-			"The provider changes or destroys only guests that it created, or that you adopted with an `adopt:` import. " +
-			"There are two exceptions: fencing acts on what `fence_scope` lists, and `proxmox_replication_job` replicates the guest that it names.\n\n" +
+			"The provider changes or destroys only guests that it created, or that you adopted with an `adopt:` import or a `moved` block. " +
+			"Fencing, replication and backup jobs, HA rules and some other resources affect unmanaged guests when you configure them to: see Ownership.\n\n" +
 			"Every setting except `fence_scope` has an environment variable. The provider block takes precedence.",
 		Attributes: map[string]schema.Attribute{
 			"endpoint": schema.StringAttribute{

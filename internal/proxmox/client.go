@@ -34,7 +34,7 @@ type Client struct {
 	Access     *AccessService
 	Pools      *PoolService
 	Tasks      *TaskService
-	// Objects are what stands around guests: pools, users, rules, storages …
+	// Objects are cluster and node objects: pools, users, rules, storages …
 	Objects *ObjectService
 	// Firewall is that of guests, nodes and the cluster.
 	Firewall *FirewallService

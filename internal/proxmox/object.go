@@ -17,7 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
-// ObjectService reads and changes what stands around guests, which PVE keeps in lists that
+// ObjectService reads and changes cluster and node objects, which PVE keeps in lists that
 // are all alike: pools, users, rules, storages … It reaches no guest: those are changed with
 // a permission of the [Gate] alone.
 type ObjectService struct{ c *Client }

@@ -109,7 +109,7 @@ func providerData(handed any, diags *diag.Diagnostics) *ProviderData {
 	}
 	data, ok := handed.(*ProviderData)
 	if !ok {
-		diags.AddError("Unexpected provider data", "Configure passed a type other than *framework.ProviderData. This is a bug in the provider.")
+		diags.AddError("Unexpected provider data", "Configure passed a type other than *tfbase.ProviderData. This is a bug in the provider.")
 	}
 	return data
 }

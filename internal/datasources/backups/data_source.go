@@ -175,8 +175,8 @@ func (m *model) reportInactive(found *storages, diags *diag.Diagnostics) {
 			diags.AddAttributeError(path.Root("storage"), summary, down+"Check it with `pvesm status`, and plan again when it is back.")
 			continue
 		}
-		diags.AddWarning(summary, down+"Its backups are left out, so that latest may name an older backup on another storage, or none. "+
-			"Check it with `pvesm status`. Set storage to the one to restore from, and the plan fails while that is down.")
+		diags.AddWarning(summary, down+"Its backups are not listed, so latest may be an older backup on another storage, or null. "+
+			"Check the storage with `pvesm status`. To get an error instead of this warning, set storage to the storage that you restore from.")
 	}
 }
 

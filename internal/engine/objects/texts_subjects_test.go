@@ -25,7 +25,7 @@ var references = strings.Fields(`
 	network_interface.vlan.interface network_interface.ovs_bridge.ports network_interface.ovs_bond.bridge network_interface.ovs_port.bridge`)
 
 var missingObject = regexp.MustCompile(`the apply fails: (?s:.*)` +
-	`(?i:n.t exist|no such|non-existent|unable to find|cannot be reached|undefined type|wrong interface type|unknown protocol|invalid time zone|not the provider.s own|is not defined)`)
+	`(?i:n.t exist|no such|non-existent|unable to find|cannot be reached|undefined type|wrong interface type|unknown protocol|invalid time zone|not managed by this provider|is not defined)`)
 
 // namesWhatIsMissing reports whether an apply has failed since a reference names nothing.
 func namesWhatIsMissing(row, problem string) bool {

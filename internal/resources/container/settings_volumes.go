@@ -53,8 +53,8 @@ var mountGroup = &settings.Group{
 		{
 			Name: "volume", Source: settings.Structural, Place: settings.Prop{Name: "volume", Bare: true}, Live: settings.AtOnce, Filled: true,
 			Form: settings.Text{Stored: rawLine}, Root: isHostPath,
-			Doc: "The id of an existing volume, or the absolute path of a directory (bind mount) or device on the node; paths require root@pam logged in " +
-				"with a password. Omit it to create a new volume. A volume of another guest is never resized, moved or deleted.",
+			Doc: "The volume's id, or the absolute path of a directory (bind mount) or device on the node. In a resource, a path requires root@pam logged in " +
+				"with a password, and omitting it creates a new volume. A volume of another guest is never resized, moved or deleted.",
 		},
 		{
 			Name: "backup", Place: settings.Prop{Name: "backup"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),

@@ -62,7 +62,7 @@ var storage = objects.Kind{
 			{Name: "retention", Settings: retention, Doc: "How many backups of each guest are kept there, unless a backup job sets its own. For types that can hold backups."},
 			{Name: "dir", Doc: "A directory on the nodes.", Settings: []settings.Setting{
 				folder,
-				{Name: "mountpoint", Key: "is_mountpoint", Place: settings.Whole{}, Form: settings.Text{Stored: rows.SectionText}, Doc: "`yes`, or the path of a mount point: the storage is offline unless a file system is mounted there. Without it, a missing mount lets the storage fill the node's root disk."},
+				{Name: "mountpoint", Key: "is_mountpoint", Place: settings.Whole{}, Form: settings.Text{Stored: rows.SectionText}, Doc: "Keeps the storage offline unless a file system is mounted: `yes` checks the storage's own path, and a path checks that mount point. If omitted, a missing mount lets the storage fill the node's root disk."},
 				{Name: "create_path", Key: "create-base-path", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Doc: "Whether the directory is created if it does not exist."},
 			}},
 			{Name: "nfs", Doc: "An NFS export.", Settings: []settings.Setting{

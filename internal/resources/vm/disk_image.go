@@ -24,7 +24,7 @@ import (
 )
 
 // planImports plans the images that disks were made from as the template is planned:
-// another one makes another guest. What an imported guest was made from nobody knows.
+// another one replaces the guest. What an imported guest was made from nobody knows.
 func (d *vmDraft) planImports() {
 	planned, held := settings.Entries(d.Plan.Values["disks"]), settings.Entries(d.State.Values["disks"])
 	for slot, disk := range d.Elements("disks") {

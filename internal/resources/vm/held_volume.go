@@ -80,7 +80,7 @@ func (d *vmDraft) planHeld(data *tfbase.ProviderData) {
 	for slot, volid := range heldVolumes(d.Config) {
 		claim := tfbase.VolumeClaim{By: d.diskName(slot), Held: volid == codec.VolumeIn(d.Device(slot))}
 		if other := data.Volumes.Claim(volid, claim); volid != "" && other != "" {
-			d.Diags.AddAttributeError(heldAt(slot), "Cannot attach a volume twice", fmt.Sprintf("%s is configured for %s and for %s. Two users destroy its data: give each its own.", volid, other, claim.By))
+			d.Diags.AddAttributeError(heldAt(slot), "Cannot attach a volume twice", fmt.Sprintf("%s is configured for %s and for %s. Attaching a volume twice corrupts its data. Use a separate volume for each disk.", volid, other, claim.By))
 		}
 	}
 }
@@ -155,7 +155,7 @@ func (d *vmDraft) checkNewHeld(ctx context.Context, c *guests.Checker, data *tfb
 	// A managed VM may be destroyed, or give the volume up, before this one attaches it.
 	switch first := inUse.Users[0]; {
 	case len(inUse.Users) > 1 || first.Guest.UID == "":
-		d.Diags.AddAttributeError(heldAt(slot), "Cannot attach a volume that is in use", inUse.Error()+". Two users destroy its data: detach it there first.")
+		d.Diags.AddAttributeError(heldAt(slot), "Cannot attach a volume that is in use", inUse.Error()+". Attaching a volume twice corrupts its data: detach it there first.")
 	case !d.Creates() || first.Name != d.Plan.Text("name"):
 		d.Diags.AddAttributeWarning(heldAt(slot), "A volume that is to be attached is still in use",
 			inUse.Error()+". The apply fails unless that VM is destroyed or gives the volume up first; use depends_on, or two applies.")
@@ -200,7 +200,7 @@ func (d *vmDraft) checkFutureVolume(c *guests.Checker, data *tfbase.ProviderData
 	case len(volumes) == 0:
 	case len(disks) > len(volumes):
 		d.Diags.AddAttributeError(heldAt(slot), "Cannot attach a volume twice",
-			fmt.Sprintf("There are fewer new volumes than disks that use one: %s. Two users destroy a volume's data: give each its own.", strings.Join(disks, ", ")))
+			fmt.Sprintf("There are fewer new volumes than disks that use one: %s. Attaching a volume twice corrupts its data. Use a separate volume for each disk.", strings.Join(disks, ", ")))
 	case !slices.ContainsFunc(volumes, fits):
 		d.rejectLocal(c, slot, volumes[0].Node)
 	}
@@ -224,7 +224,7 @@ func (a *vmApply) checkHeldFree(ctx context.Context) error {
 		}
 		var inUse *lifecycle.VolumeInUseError
 		if errors.As(err, &inUse) {
-			return fmt.Errorf("%w. Two users destroy its data, so nothing was changed. Detach it there first; a VM with a volume cannot have create_before_destroy", err)
+			return fmt.Errorf("%w. Attaching a volume twice corrupts its data, so nothing was changed. Detach it there first; a VM with a volume cannot have create_before_destroy", err)
 		}
 		if err != nil {
 			return err
