@@ -68,9 +68,9 @@ func TestFirewallLogRefused(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "full")
 	for says, config := range map[string]protocol.Object{
-		"there is no guest 4711": {"vmid": float64(4711)},
-		"is not an RFC 3339 time":             {"node": "pve1", "since": "yesterday"},
-		"Attribute Combination":  {"node": "pve1", "vmid": float64(template)},
+		"there is no guest 4711":  {"vmid": float64(4711)},
+		"is not an RFC 3339 time": {"node": "pve1", "since": "yesterday"},
+		"Attribute Combination":   {"node": "pve1", "vmid": float64(template)},
 	} {
 		if _, diagnostics := lab.ReadDataSource(t, "proxmox_firewall_log", config); !strings.Contains(diagnostics.String(), says) {
 			t.Errorf("%v: %s", config, diagnostics)

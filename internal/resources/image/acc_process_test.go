@@ -77,7 +77,7 @@ resource "proxmox_image" "test" {
 // shortTempDir is short enough for the path of the plugin's socket.
 func shortTempDir(t *testing.T) string {
 	t.Helper()
-	directory, err := os.MkdirTemp("", "tmp") //nolint:usetesting // t.TempDir is too long.
+	directory, err := os.MkdirTemp("", "tmp")
 	acctest.Must(t, err)
 	t.Cleanup(func() { acctest.Must(t, os.RemoveAll(directory)) })
 	return directory
