@@ -100,9 +100,11 @@ live-test: build ## Check whether the node of PROXMOX_ENDPOINT has what the prov
 lifecycle-test: build ## The same, then create, change and destroy a VM there, and check that an unmanaged VM of the same name is untouched
 	scripts/with-cli.sh go run ./internal/live -lifecycle
 
+RACE_PKG ?= ./pvelab/... $(addprefix ./internal/,proxmox/... lifecycle fencing tfbase/... engine/... server/... seedconfig actions/...)
+
 .PHONY: race
 race: ## Run the unit tests of all that works concurrently under the race detector (needs cgo)
-	TF_ACC= go test -race -short -timeout $(TIMEOUT) $(TESTFLAGS) ./pvelab/... $(addprefix ./internal/,proxmox/... lifecycle fencing tfbase/... engine/... server/... seedconfig actions/...)
+	TF_ACC= go test -race -short -timeout $(TIMEOUT) $(TESTFLAGS) $(RACE_PKG)
 
 .PHONY: lint
 lint: ## Check style and the import arrows

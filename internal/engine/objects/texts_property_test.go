@@ -51,6 +51,9 @@ type textRow struct {
 // TestEveryTextRoundTrips holds of every text and collection of every resource that whatever
 // passes the plan applies, and then plans empty.
 func TestEveryTextRoundTrips(t *testing.T) {
+	if testing.Short() {
+		t.Skip("applies several texts to every attribute")
+	}
 	t.Parallel()
 	schemas := protocol.New(t, provider.New("test")()).Schemas.ResourceSchemas
 	reached := map[string]bool{}
