@@ -10,7 +10,7 @@ import (
 )
 
 // maxUpload is the largest file that the lab takes: it keeps files in memory.
-const maxUpload = 1 << 30
+const maxUpload = 4 << 30
 
 // upload is the file of a multipart request.
 type upload struct {
@@ -31,6 +31,9 @@ func (e *endpoint) readUpload(req *http.Request) (map[string]any, *upload, *resp
 	typ, args, err := mime.ParseMediaType(req.Header.Get("Content-Type"))
 	if err != nil || typ != "multipart/form-data" || args["boundary"] == "" {
 		return nil, nil, died("upload 'Content-Type '" + req.Header.Get("Content-Type") + "' not implemented")
+	}
+	if req.ContentLength > maxUpload {
+		return nil, nil, bare(http.StatusRequestEntityTooLarge, "pvelab keeps files in memory, and takes at most 4 GiB")
 	}
 	body, err := io.ReadAll(io.LimitReader(req.Body, maxUpload))
 	if err != nil {

@@ -26,10 +26,11 @@ func (r *Resource) CheckLinkedClones(ctx context.Context, vmid int, diags *diag.
 	explain.AddWarning(diags, fmt.Sprintf("look for linked clones of template %d", vmid), err)
 	var managed, unmanaged []string
 	for _, clone := range clones {
-		name := proxmox.NameGuest(r.Kind.Kind, clone.VMID, clone.Name, clone.Node)
+		guestName, marked := identify(ctx, r.Data.Client, clone)
+		name := proxmox.NameGuest(r.Kind.Kind, clone.VMID, guestName, clone.Node)
 		switch {
 		case r.Data.IsDestroyed("guest", strconv.Itoa(clone.VMID)):
-		case isMarked(ctx, r.Data.Client, clone):
+		case marked:
 			managed = append(managed, name)
 		default:
 			unmanaged = append(unmanaged, name)
@@ -75,12 +76,13 @@ func (k *Kind) linkedClones(ctx context.Context, client *proxmox.Client, vmid in
 	return slices.SortedFunc(maps.Values(clones), func(a, b proxmox.Resource) int { return a.VMID - b.VMID }), nil
 }
 
-// isMarked reports whether a guest carries a marker of this provider.
-func isMarked(ctx context.Context, client *proxmox.Client, guest proxmox.Resource) bool {
+// identify reads a guest's name, which the cluster's list lacks for a new one, and whether it has
+// a marker of this provider.
+func identify(ctx context.Context, client *proxmox.Client, guest proxmox.Resource) (name string, marked bool) {
 	config, err := client.View.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, guest.VMID)
 	if err != nil {
-		return false
+		return guest.Name, false
 	}
-	_, marked := config.Marker()
-	return marked
+	_, marked = config.Marker()
+	return config.Name(), marked
 }

@@ -237,7 +237,7 @@ func addLoadError(diags *diag.Diagnostics, file proxmox.File, err error) {
 		diags.AddAttributeError(path.Root("checksum"), "Cannot create the image: checksum mismatch",
 			err.Error()+".\n\nThe file was discarded. Check whether the URL has a new version, and get its checksum from a source that you trust.")
 	default:
-		explain.AddError(diags, "load "+file.VolID(), err)
+		explain.AddError(diags, "create the image "+file.VolID(), err)
 	}
 }
 
