@@ -280,7 +280,7 @@ func TestLoadFails(t *testing.T) {
 		config protocol.Object
 		says   []string
 	}{
-		"not there":        {iso(protocol.Object{"url": server + "/b.iso"}), []string{"load local:iso/b.iso", "404 Not Found"}},
+		"not there":        {iso(protocol.Object{"url": server + "/b.iso"}), []string{"create the image local:iso/b.iso", "404 Not Found"}},
 		"another checksum": {iso(protocol.Object{"url": server + "/a.iso", "checksum": sha256of("two")}), []string{"Cannot create the image: checksum mismatch"}},
 		"no image":         {protocol.Object{"storage": "local", "content": "import", "url": server + "/a.iso", "file_name": "b.qcow2"}, []string{"failed to verify file"}},
 	} {
