@@ -31,6 +31,7 @@ func handWrittenSnapshot(r *replay) {
 
 // handWrittenJob is a replication job, which the API of a single node refuses.
 func handWrittenJob(r *replay) {
+	stop(r) // The scheduler would write the job's source at the next minute.
 	r.lab.locked(func() {
 		r.lab.replications["800-0"] = &replication{guest: 800, conf: section{"type": "local", "target": "pve2", "disable": "1"}, duration: -1}
 	})

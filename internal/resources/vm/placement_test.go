@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
@@ -22,11 +24,30 @@ func spread(name string, more block) block {
 	return merged(block{"name": name, "template": 9000, "power": "stopped", "placement": "spread", "allowed_nodes": []any{"pve1", "pve2", "pve3"}}, more)
 }
 
+// awaitListed waits until the cluster's list, which lags behind, has a guest's node and memory.
+func awaitListed(t *testing.T, lab *protocol.Lab, name, node string, memory int64) {
+	t.Helper()
+	type guest struct {
+		Name   string `json:"name"`
+		Node   string `json:"node"`
+		MaxMem int64  `json:"maxmem"`
+	}
+	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
+		var listed []guest
+		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodGet, "/cluster/resources", byhand.Params{"type": "vm"}, &listed))
+		if slices.Contains(listed, guest{name, node, memory}) {
+			return
+		}
+	}
+	t.Fatalf("%s is not listed on %s with its memory", name, node)
+}
+
 func TestSpreadCountsCreationsInFlight(t *testing.T) {
 	t.Parallel()
 	lab := threeNodes(t, block{"defaults": block{"node": "pve1"}})
 	large := lab.Manage(t, "proxmox_vm")
 	large.Apply(t, block{"name": "large", "template": 9000, "node": "pve2", "power": "stopped", "memory": block{"mib": 4096}})
+	awaitListed(t, lab, "large", "pve2", 4096<<20)
 	lab.NextRun(t)
 
 	configs, vms, plans := []block{}, []*protocol.Resource{}, []*protocol.Plan{}
