@@ -204,11 +204,7 @@ func (c *Checker) warnTaken(guest proxmox.Resource, who string) {
 }
 
 func (c *Checker) isMarked(ctx context.Context, guest proxmox.Resource) bool {
-	config, err := c.Client.View.GuestConfig(ctx, c.draft.Kind.Kind, guest.Node, guest.VMID)
-	if err != nil {
-		return false
-	}
-	_, marked := config.Marker()
+	_, marked := identify(ctx, c.Client, guest)
 	return marked
 }
 
