@@ -16,13 +16,13 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
-// agentPatience bounds the one question that a refresh puts to an agent. PVE
-// itself gives up after three seconds.
+// agentPatience limits the single guest agent request of a refresh. PVE itself gives up after three
+// seconds.
 const agentPatience = 5 * time.Second
 
-// findAddresses asks the agent of a running guest, once and never waiting. Without
-// its word the addresses are those that the seed or cloud-init was given; they are
-// stale where the agent should know and did not answer.
+// findAddresses queries the agent of a running guest once, without waiting for it. Without a
+// response, it returns the addresses configured in the seed or in cloud-init, marked as stale if
+// the agent is enabled.
 func findAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document, asks bool) guests.Found {
 	values := guests.Wanted(config)
 	found := guests.Configured(addressing(values, d))
@@ -40,7 +40,7 @@ func findAddresses(ctx context.Context, client *proxmox.Client, config *guestcon
 	return found
 }
 
-// askAddresses are what the agent says.
+// askAddresses returns the addresses that the guest agent reports.
 func askAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document) (guests.Found, error) {
 	interfaces, err := client.VMs.AgentInterfaces(ctx, config.Node, config.VMID)
 	values := guests.Wanted(config)
@@ -52,8 +52,8 @@ func agentEnabled(values map[string]string) bool {
 	return settings.IsTrue(r.Value(&vmsettings.AgentGroup.Settings[0], ""))
 }
 
-// addressing is how the network devices are configured to have their addresses: by
-// the VM's own seed, else by PVE's cloud-init.
+// addressing returns how each network device is configured to get its addresses: by the VM's seed
+// if it has one, otherwise by PVE's cloud-init.
 func addressing(values map[string]string, d settings.Document) map[string]guests.Addressing {
 	given := map[string]guests.Addressing{}
 	seeded := settings.Entries(settings.Fields(d.Values["seed"])["interfaces"])
@@ -76,7 +76,8 @@ func addressing(values map[string]string, d settings.Document) map[string]guests
 	return given
 }
 
-// addressesByMAC are those that the agent reports of the devices.
+// addressesByMAC assigns the addresses that the agent reports to the network devices, by MAC
+// address.
 func addressesByMAC(values map[string]string, given map[string]guests.Addressing, interfaces []proxmox.AgentInterface) guests.Found {
 	slots := map[string]string{}
 	for _, slot := range vmsettings.NetworkGroup.Slots.Found(values) {
@@ -89,7 +90,7 @@ func addressesByMAC(values map[string]string, given map[string]guests.Addressing
 	return found
 }
 
-// addressSources are what a network device's addresses depend on.
+// addressSources returns the values that a network device's addresses depend on.
 func addressSources(d settings.Document, slot string) []attr.Value {
 	of := func(name, attribute string) attr.Value {
 		if group := d.Values[name]; isUnknown(group) {

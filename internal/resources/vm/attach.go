@@ -15,8 +15,8 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
-// checkAttach wants the volume for a new slot to be an unused one of this very
-// VM, and nothing else said of it: what it has is known only then.
+// checkAttach requires the volume for a new slot to be an unused volume of this VM. It rejects a
+// size, storage or format, because the volume's own are known only once it is attached.
 func (d *vmDraft) checkAttach(at path.Path, slot string, disk map[string]attr.Value) {
 	for _, name := range []string{"size_gib", "storage", "format"} {
 		if !settings.IsNull(disk[name]) {
@@ -44,14 +44,14 @@ func (d *vmDraft) checkAttach(at path.Path, slot string, disk map[string]attr.Va
 	d.Diags.AddAttributeError(at.AtName("attach"), "Cannot attach "+volume+": it is not an unused volume of the VM", detail)
 }
 
-// attached reports whether a disk has the volume that it is to be given; what
-// has been attached may have been moved since.
+// attached reports whether a disk already has the volume named in attach. The volume may have been
+// moved since it was attached.
 func (d *vmDraft) attached(slot string, real codec.Disk, disk map[string]attr.Value) bool {
 	held := settings.Fields(settings.Entries(d.State.Values["disks"])[slot])
 	return !settings.IsKnown(disk["attach"]) || settings.TextOf(disk["attach"]) == real.Volume || disk["attach"].Equal(held["attach"])
 }
 
-// checkUnused is [vmDraft.checkAttach] once more, right before the change.
+// checkUnused repeats the check of [vmDraft.checkAttach] right before the change.
 func checkUnused(config *guestconfig.Config, slot, volume string) error {
 	for _, disk := range config.Unused() {
 		if disk.Volume == volume {
@@ -61,12 +61,12 @@ func checkUnused(config *guestconfig.Config, slot, volume string) error {
 	return fmt.Errorf("%s cannot be attached as %s: it is not an unused volume of the VM", volume, slot)
 }
 
-// checkHostDevice refuses what only a volume has for a disk that is a device of the node,
-// and a device for a slot that holds something else. real is empty for a new slot.
+// checkHostDevice rejects volume-only attributes on a host device, and a host device in a slot that
+// contains another disk. real is empty for a new slot.
 func (d *vmDraft) checkHostDevice(at path.Path, slot string, real codec.Disk, disk map[string]attr.Value) {
 	if device := settings.TextOf(disk["host_device"]); device != "" && real.Volume != "" && device != real.Volume && len(d.Replaces) == 0 {
 		d.Diags.AddAttributeError(at.AtName("host_device"), "Cannot set host_device: "+slot+" already has another disk",
-			"It is "+real.Volume+". Choose a free slot, or remove this disk in a separate apply first.")
+			"The slot contains "+real.Volume+". Choose a free slot, or remove this disk in a separate apply first.")
 		return
 	}
 	for _, name := range []string{"size_gib", "storage", "format", "import_from", "attach"} {
@@ -76,8 +76,8 @@ func (d *vmDraft) checkHostDevice(at path.Path, slot string, real codec.Disk, di
 	}
 }
 
-// checkHostDeviceOptions refuses other options for a device of the node to all but root@pam:
-// its path is written along.
+// checkHostDeviceOptions rejects a change to a host device's options by anyone but root@pam,
+// because the device's path is sent with them.
 func (d *vmDraft) checkHostDeviceOptions(c *guests.Checker) {
 	if c.Client.IsRoot() {
 		return

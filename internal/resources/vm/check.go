@@ -17,7 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
-// checkSettings checks what can be known without a call.
+// checkSettings runs the checks that need no API call.
 func (d *vmDraft) checkSettings() {
 	d.CheckTexts()
 	var fresh []string
@@ -43,7 +43,7 @@ func (d *vmDraft) checkSettings() {
 
 func (d *vmDraft) checkDisk(at path.Path, slot string, disk map[string]attr.Value) {
 	if d.Creates() || settings.IsNull(d.State.Values["devices"]) {
-		return // Nothing was seen of the guest yet.
+		return // The guest has not been read yet.
 	}
 	real, exists := d.diskInState(slot)
 	switch {
@@ -57,7 +57,7 @@ func (d *vmDraft) checkDisk(at path.Path, slot string, disk map[string]attr.Valu
 	case !settings.IsNull(disk["host_device"]) || vmsettings.IsHostDevice(real.Volume):
 		d.checkHostDevice(at, slot, real, disk)
 	case !d.attached(slot, real, disk):
-		d.Diags.AddAttributeError(at.AtName("attach"), "Cannot attach a volume: "+slot+" has a volume already", "It is "+real.Volume+". Choose a free slot.")
+		d.Diags.AddAttributeError(at.AtName("attach"), "Cannot attach a volume: "+slot+" already has a volume", "It is "+real.Volume+". Choose a free slot.")
 	case settings.IsKnown(disk["import_from"]) && settings.Entries(d.State.Values["disks"])[slot] == nil && !d.Imported:
 		d.Diags.AddAttributeWarning(at.AtName("import_from"), "Cannot import an image: "+slot+" already exists", "The slot already contains "+real.Volume+", and import_from only creates new disks. "+
 			"If an interrupted apply imported this disk, no action is needed. Otherwise remove the disk in Proxmox VE, or choose another slot.")
@@ -66,7 +66,7 @@ func (d *vmDraft) checkDisk(at path.Path, slot string, disk map[string]attr.Valu
 	}
 }
 
-// diskInState is the drive that the guest has at a slot, configured or not.
+// diskInState returns the drive that the guest has in a slot, whether or not it is configured.
 func (d *vmDraft) diskInState(slot string) (codec.Disk, bool) {
 	device := settings.TextOf(settings.Entries(d.State.Values["devices"])[slot])
 	if device == "" {
@@ -76,7 +76,7 @@ func (d *vmDraft) diskInState(slot string) (codec.Disk, bool) {
 	return disk, err == nil
 }
 
-// checkGrowth refuses to make a disk smaller than it is.
+// checkGrowth rejects shrinking a disk.
 func (d *vmDraft) checkGrowth(at path.Path, slot string, want attr.Value, real codec.Size, verb string) {
 	if !settings.IsKnown(want) || settings.BytesOf(want) >= real || real.Satisfies(settings.BytesOf(want)) || len(d.Replaces) > 0 {
 		return
@@ -101,7 +101,7 @@ func (d *vmDraft) checkNewDisk(at path.Path, slot string, disk map[string]attr.V
 	}
 }
 
-// checkWait refuses to wait for an agent that PVE does not talk to.
+// checkWait rejects wait_for if the guest agent is disabled.
 func (d *vmDraft) checkWait() {
 	enabled := settings.Fields(d.Will()["agent"])["enabled"]
 	if guests.Waits(d.Plan) && settings.IsKnown(enabled) && !settings.IsTrue(enabled) {
@@ -109,9 +109,9 @@ func (d *vmDraft) checkWait() {
 	}
 }
 
-// checkAddressed warns of a wait for an address that nobody gives a new VM: where PVE's
-// cloud-init drive names none, Linux sets up no network device. Without a drive the image
-// decides.
+// checkAddressed warns if wait_for waits for an address that a new VM will not get: Linux sets up
+// no network device if PVE's cloud-init drive configures none. Without a cloud-init drive, it
+// depends on the image.
 func (d *vmDraft) checkAddressed() {
 	cloudInit := d.Config.Values[vmsettings.CloudInitGroup.Name]
 	given := settings.Fields(cloudInit)
@@ -136,13 +136,13 @@ func (d *vmDraft) checkAddressed() {
 			return
 		}
 	}
-	d.Diags.AddAttributeWarning(settings.At("wait_for"), "Nothing gives the VM an address to wait for",
-		"Its cloud-init drive configures no address, so most systems get none, and the apply would time out. "+
-			`Set cloud_init = { interfaces = { net0 = { ipv4 = { method = "dhcp" } } } }, or remove wait_for.`)
+	d.Diags.AddAttributeWarning(settings.At("wait_for"), "wait_for waits for an address, but none is configured",
+		"The VM's cloud-init drive configures no address, so most systems get none, and the apply would time out. Set cloud_init = { "+
+			"interfaces = { net0 = { ipv4 = { method = \"dhcp\" } } } }, or remove wait_for.")
 }
 
-// checkRemovals refuses to take away what the guest needs. PVE's own interface
-// would let it.
+// checkRemovals rejects removing a device that the guest needs, although PVE's web interface would
+// allow it.
 func (d *vmDraft) checkRemovals() {
 	if d.Creates() || len(d.Replaces) > 0 {
 		return

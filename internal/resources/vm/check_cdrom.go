@@ -18,7 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// checkDrives refuses drives in slots that are something else.
+// checkDrives rejects CD-ROM drives in slots that are used for something else.
 func (d *vmDraft) checkDrives() {
 	if slot := settings.TextOf(settings.Fields(d.Config.Values["seed"])["slot"]); !settings.IsNull(settings.Entries(d.Config.Values["cdrom"])[slot]) {
 		d.Diags.AddAttributeError(settings.At("seed").AtName("slot"), slot+" is configured for both a CD-ROM drive and the seed", "Remove it from cdrom, or give the seed another slot.")
@@ -48,8 +48,8 @@ func (d *vmDraft) isUnclaimed(slot string) bool {
 	return settings.Entries(d.Config.Values["cdrom"])[slot] == nil && settings.Entries(d.Config.Values["disks"])[slot] == nil
 }
 
-// keepCloudInitDrive refuses a drive in the place of the one that brings what is
-// configured in cloud_init.
+// keepCloudInitDrive rejects a drive that would displace the cloud-init drive while cloud_init is
+// configured.
 func (d *vmDraft) keepCloudInitDrive(slot string) {
 	if settings.IsNull(d.Config.Values["cloud_init"]) || drivePlaceIn(d.Config).slot != "" {
 		return
@@ -58,7 +58,7 @@ func (d *vmDraft) keepCloudInitDrive(slot string) {
 		"PVE uses it to pass cloud_init to the VM. Give the image another slot, or use seed instead of cloud_init.")
 }
 
-// drives are the slots of configured drives, the seed's included, sorted.
+// drives returns the sorted slots of the configured drives, including the seed's.
 func (d *vmDraft) drives() []string {
 	slots := slices.Collect(maps.Keys(settings.Entries(d.Config.Values["cdrom"])))
 	if slot := settings.TextOf(settings.Fields(d.Config.Values["seed"])["slot"]); slot != "" {
@@ -89,7 +89,7 @@ func (d *vmDraft) checkTemplateDrives(template *guestconfig.Config) {
 	}
 }
 
-// checkImages checks that images which come into a drive are on the VM's node.
+// checkImages checks that newly inserted images exist on the VM's node.
 func (d *vmDraft) checkImages(ctx context.Context, c *guests.Checker) {
 	for slot, drive := range d.Elements("cdrom") {
 		volume := drive["volume_id"]

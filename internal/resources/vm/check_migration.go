@@ -12,8 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/seedconfig"
 )
 
-// checkMove refuses a move to another node that cannot be, and says in the plan what
-// moves.
+// checkMove rejects an impossible migration, and otherwise describes the migration in the plan.
 func (d *vmDraft) checkMove(ctx context.Context, c *guests.Checker) bool {
 	if !c.CanMigrate(ctx) {
 		return false
@@ -22,8 +21,8 @@ func (d *vmDraft) checkMove(ctx context.Context, c *guests.Checker) bool {
 	return c.CheckMove(ctx, how, refusal, err)
 }
 
-// askMove asks PVE whether the VM can move. Its own seed does not keep it where
-// it is: that is made anew on the other node.
+// askMove asks PVE whether the VM can be migrated. The VM's own seed does not prevent that, because
+// it is recreated on the target node.
 func (d *vmDraft) askMove(ctx context.Context, c *guests.Checker) (how, refusal string, err error) {
 	target := d.Plan.Text("node")
 	migration, err := c.Client.VMs.CheckMigration(ctx, d.State.Text("node"), d.State.Integer("vmid"), target)
@@ -61,8 +60,8 @@ func (d *vmDraft) askMove(ctx context.Context, c *guests.Checker) (how, refusal 
 	return how, refusal, err
 }
 
-// migrationRefusal says why the migration task would fail although its precondition allows the
-// node; "" if nothing is known.
+// migrationRefusal returns why the migration task would fail even though PVE's precondition check
+// allows the node, or "" if no reason is known.
 func (d *vmDraft) migrationRefusal(ctx context.Context, c *guests.Checker, migration proxmox.Migration) (string, error) {
 	if len(migration.LocalDisks) == 0 {
 		return "", nil
@@ -84,7 +83,7 @@ func (d *vmDraft) migrationRefusal(ctx context.Context, c *guests.Checker, migra
 		snapshots, storageType := disk.SnapshotNames(), storageIn(storages, volume.Storage()).Type
 		switch {
 		case codec.IsForeign(disk.VolID, d.State.Integer("vmid")):
-			return fmt.Sprintf("the local volume %s belongs to VMID %d, and Proxmox VE copies only a VM's own", disk.VolID, codec.VolumeOwner(disk.VolID)), nil
+			return fmt.Sprintf("the local volume %s belongs to VMID %d, and Proxmox VE copies only a VM's own volumes", disk.VolID, codec.VolumeOwner(disk.VolID)), nil
 		case snapshots == "", volume.IsCloudInit(), bool(disk.VMState):
 		case bool(disk.CDROM):
 			return fmt.Sprintf("the local ISO image %s is in the snapshots %s, which have to be deleted first", disk.VolID, snapshots), nil

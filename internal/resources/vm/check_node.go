@@ -17,8 +17,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// checkNode refuses what is changed to something that the node does not have. PVE
-// would refuse it once the VM is there, or when it starts.
+// checkNode rejects changes to something that the node does not have. PVE would reject them only
+// after the VM is created, or when it starts.
 func (d *vmDraft) checkNode(ctx context.Context, c *guests.Checker) {
 	d.EachChange(func(s *settings.Setting, at path.Path, planned, _ attr.Value) {
 		switch {
@@ -32,8 +32,8 @@ func (d *vmDraft) checkNode(ctx context.Context, c *guests.Checker) {
 	})
 }
 
-// checkCount refuses to start a VM with more processors than the node has, which PVE
-// does not. How many that are only some tokens see.
+// checkCount rejects a running VM with more vCPUs than the node has processors, because PVE would
+// not start it. Only some tokens can see the node's processor count.
 func (d *vmDraft) checkCount(ctx context.Context, c *guests.Checker) {
 	nodes, err := c.Client.View.Nodes(ctx)
 	i := slices.IndexFunc(nodes, func(n proxmox.Node) bool { return n.Node == c.Node })
@@ -48,7 +48,7 @@ func (d *vmDraft) checkCount(ctx context.Context, c *guests.Checker) {
 	}
 }
 
-// checkModel wants a processor that the node knows.
+// checkModel requires a CPU type that the node supports.
 func (d *vmDraft) checkModel(ctx context.Context, c *guests.Checker, at path.Path, model string) {
 	models, err := c.Client.View.CPUModels(ctx, c.Node)
 	if err != nil {
@@ -69,8 +69,8 @@ func (d *vmDraft) checkModel(ctx context.Context, c *guests.Checker, at path.Pat
 	d.Diags.AddAttributeError(at, fmt.Sprintf("Node %s has no CPU type %q", c.Node, model), detail)
 }
 
-// checkSnippet wants a snippet to be there, as far as the token may look: PVE leaves all
-// snippets out of the list for one without Datastore.Allocate, and takes them all the same.
+// checkSnippet requires a snippet to exist, if the token can list snippets. PVE omits all snippets
+// from the list for a token without Datastore.Allocate, but still lets it use them.
 func (d *vmDraft) checkSnippet(ctx context.Context, c *guests.Checker, at path.Path, volid string) {
 	storage, _, err := codec.SplitVolID(volid)
 	if err != nil {
@@ -92,8 +92,8 @@ func (d *vmDraft) checkSnippet(ctx context.Context, c *guests.Checker, at path.P
 		"The VM would not start. Put the snippet on the node first. If the same apply does that, take its name from a computed attribute of that resource.")
 }
 
-// checkCompany refuses settings that want something else of the VM; has is what it has
-// already, or gets from its template.
+// checkCompany rejects settings whose prerequisites the VM lacks. has is what the VM already has,
+// or inherits from its template.
 func (d *vmDraft) checkCompany(has attr.Value) {
 	model := settings.Fields(d.Config.Values["machine"])["type"]
 	if settings.IsNull(model) {
@@ -101,7 +101,7 @@ func (d *vmDraft) checkCompany(has attr.Value) {
 	}
 	for slot, device := range d.Elements("pci") {
 		if settings.IsTrue(device["pcie"]) && !isUnknown(model) && !strings.Contains(settings.TextOf(model), "q35") {
-			d.Diags.AddAttributeError(settings.At("pci").AtMapKey(slot).AtName("pcie"), "PCI Express needs q35",
+			d.Diags.AddAttributeError(settings.At("pci").AtMapKey(slot).AtName("pcie"), "PCI Express requires the q35 machine type",
 				`With another machine type the VM would not start. Set machine = { type = "q35" }, or remove pcie.`)
 		}
 	}

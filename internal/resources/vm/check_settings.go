@@ -14,8 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
-// checkHardware checks what the table says of settings and what they say of each
-// other.
+// checkHardware checks the settings against the table's constraints and against each other.
 func (d *vmDraft) checkHardware() {
 	d.EachChange(func(s *settings.Setting, at path.Path, _, held attr.Value) {
 		if s.Fixed && settings.IsKnown(held) && len(d.Replaces) == 0 {
@@ -41,7 +40,7 @@ func (d *vmDraft) checkHardware() {
 	d.checkProtected(settings.IsTrue(will["protection"]))
 }
 
-// checkProtected refuses to take volumes from a VM that stays protected.
+// checkProtected rejects removing drives from a VM that stays protected.
 func (d *vmDraft) checkProtected(stays bool) {
 	if d.Creates() || !settings.IsTrue(settings.Fields(d.Has)["protection"]) || !stays {
 		return
@@ -52,7 +51,7 @@ func (d *vmDraft) checkProtected(stays bool) {
 	}
 }
 
-// checkBus refuses settings that PVE knows for other buses only.
+// checkBus rejects settings that PVE supports only on other buses.
 func (d *vmDraft) checkBus(at path.Path, slot string, disk map[string]attr.Value) {
 	bus := strings.TrimRight(slot, "0123456789")
 	for i := range vmsettings.DisksGroup.Settings {
@@ -66,8 +65,8 @@ func (d *vmDraft) checkBus(at path.Path, slot string, disk map[string]attr.Value
 	}
 }
 
-// limitKinds are what a bound of a disk counts, limitSubjects the operations that it
-// counts: all, reads or writes.
+// limitKinds are the units of a disk's I/O limits, and limitSubjects the operations that they apply
+// to: all, reads or writes.
 var (
 	limitKinds    = []string{"mbps", "iops"}
 	limitSubjects = []string{"", "_read", "_write"}
@@ -93,14 +92,14 @@ func (d *vmDraft) checkBeside(at path.Path, limits map[string]attr.Value, name, 
 	}
 }
 
-// isZero reports whether a bound is not there, or none.
+// isZero reports whether a limit is null, unknown or zero.
 func isZero(value attr.Value) bool {
 	return !settings.IsKnown(value) || value.Equal(types.Int64Value(0)) || value.Equal(types.Float64Value(0))
 }
 
 func isUnknown(value attr.Value) bool { return value != nil && value.IsUnknown() }
 
-// checkSource wants to know which device is meant.
+// checkSource requires exactly one of mapping and host.
 func (d *vmDraft) checkSource(at path.Path, device map[string]attr.Value) {
 	mapping, host := device["mapping"], device["host"]
 	switch {
@@ -111,7 +110,7 @@ func (d *vmDraft) checkSource(at path.Path, device map[string]attr.Value) {
 	}
 }
 
-// checkProcessors refuses more plugged processors than there are.
+// checkProcessors rejects more plugged vCPUs than cores times sockets.
 func (d *vmDraft) checkProcessors(cpu map[string]attr.Value) {
 	plugged, cores, sockets := integerOf(cpu["vcpus"]), integerOf(cpu["cores"]), integerOf(cpu["sockets"])
 	configured := settings.Fields(d.Config.Values["cpu"])
@@ -121,8 +120,8 @@ func (d *vmDraft) checkProcessors(cpu map[string]attr.Value) {
 	}
 }
 
-// checkMachine refuses a virtual IOMMU that PVE refuses: it would do so only
-// when the guest is there already.
+// checkMachine rejects an invalid virtual IOMMU. PVE would reject it only after the guest is
+// created.
 func (d *vmDraft) checkMachine(machine map[string]attr.Value) {
 	if settings.IsNull(d.Config.Values["machine"]) {
 		return
@@ -131,7 +130,7 @@ func (d *vmDraft) checkMachine(machine map[string]attr.Value) {
 	model, viommu, bits := machine["type"], settings.TextOf(machine["viommu"]), integerOf(machine["aw_bits"])
 	switch {
 	case viommu == "intel" && !isUnknown(model) && !strings.Contains(settings.TextOf(model), "q35"):
-		d.Diags.AddAttributeError(here.AtName("viommu"), "Intel's virtual IOMMU needs q35", "Set machine.type to q35, or viommu to virtio.")
+		d.Diags.AddAttributeError(here.AtName("viommu"), "Intel's virtual IOMMU requires the q35 machine type", "Set machine.type to q35, or viommu to virtio.")
 	case viommu == "intel" && bits != 0 && bits != 39 && bits != 48:
 		d.Diags.AddAttributeError(here.AtName("aw_bits"), "Intel's virtual IOMMU supports only 39 and 48 bits", fmt.Sprintf("aw_bits is %d.", bits))
 	case viommu == "" && bits != 0 && !isUnknown(machine["viommu"]):
@@ -139,7 +138,7 @@ func (d *vmDraft) checkMachine(machine map[string]attr.Value) {
 	}
 }
 
-// checkBalloon refuses a balloon that leaves more than there is.
+// checkBalloon rejects a balloon minimum above the VM's memory.
 func (d *vmDraft) checkBalloon(memory map[string]attr.Value) {
 	configured := settings.Fields(d.Config.Values["memory"])
 	if mib := integerOf(memory["mib"]); settings.IsKnown(configured["balloon_mib"]) && mib > 0 && integerOf(memory["balloon_mib"]) > mib {
@@ -148,13 +147,14 @@ func (d *vmDraft) checkBalloon(memory map[string]attr.Value) {
 	}
 }
 
-// integerOf is a number's value, 0 when it is null or unknown.
+// integerOf returns a number's value, or 0 if it is null or unknown.
 func integerOf(value attr.Value) int64 {
 	number, _ := value.(types.Int64)
 	return number.ValueInt64()
 }
 
-// checkBootOrder refuses to remove a device that boot_order names: PVE takes it out of the order.
+// checkBootOrder rejects removing a device that is listed in boot_order, because PVE would drop it
+// from the order.
 func (d *vmDraft) checkBootOrder() {
 	for _, name := range []string{"network", "cdrom"} {
 		for _, slot := range guests.Removed(name, d.Applied, d.Config) {

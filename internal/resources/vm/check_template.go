@@ -18,7 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// checkTemplate checks the template and what is cloned from it.
+// checkTemplate checks the template and the VM to be cloned from it.
 func (d *vmDraft) checkTemplate(ctx context.Context, c *guests.Checker) {
 	if node := d.Plan.Values["node"]; settings.IsKnown(node) {
 		c.Node = settings.TextOf(node)
@@ -39,22 +39,21 @@ func (d *vmDraft) checkTemplate(ctx context.Context, c *guests.Checker) {
 	case tfbase.CheckNode(ctx, c.Client, c.Node, settings.At("node"), d.Diags):
 		d.checkElsewhere(ctx, c, template)
 	default:
-		c.Node = "" // Nothing else can be asked of it.
+		c.Node = "" // Skip the remaining checks of this node.
 	}
 }
 
-// checkPassthrough rejects a template with a PCI or USB device of its node, which only root@pam may
-// clone.
+// checkPassthrough rejects a template with a host PCI or USB device, which only root@pam can clone.
 func (d *vmDraft) checkPassthrough(c *guests.Checker, template *guestconfig.Config) {
 	for _, slot := range slices.Sorted(maps.Keys(template.Current)) {
 		if isPassthrough(slot, template.Get(slot)) && !c.Client.IsRoot() {
-			d.Diags.AddAttributeError(settings.At("template"), fmt.Sprintf("Only root@pam can clone template %d: it has a device of its node", template.VMID),
+			d.Diags.AddAttributeError(settings.At("template"), fmt.Sprintf("Only root@pam can clone template %d: it has a host device", template.VMID),
 				fmt.Sprintf("It has %s: %s. Give the template that device through a resource mapping, or log in as root@pam with its password.", slot, template.Get(slot)))
 		}
 	}
 }
 
-// checkBackup checks the backup and what is made from it.
+// checkBackup checks the backup and the VM to be restored from it.
 func (d *vmDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 	if isLinked(d.Config) {
 		d.Diags.AddAttributeError(settings.At("linked_clone"), "A VM restored from a backup cannot be a linked clone", "Remove linked_clone while restore_from is set.")
@@ -83,8 +82,7 @@ func (d *vmDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 	c.WarnLacking(lacking)
 }
 
-// checkInherited checks what is configured against what the VM has from its template, or
-// from its backup.
+// checkInherited checks the configuration against what the VM inherits from its template or backup.
 func (d *vmDraft) checkInherited(template *guestconfig.Config) {
 	d.template = template
 	d.Has = kind.Everything(guests.Wanted(template))
@@ -97,7 +95,7 @@ func (d *vmDraft) checkInherited(template *guestconfig.Config) {
 	}
 }
 
-// origin names a template, or the backup, which has no id.
+// origin describes the source for messages: a template, or the backup, which has no VMID.
 func origin(template *guestconfig.Config) string {
 	if template.VMID == 0 {
 		return "the backup"
@@ -115,7 +113,7 @@ func (d *vmDraft) findTemplate(ctx context.Context, c *guests.Checker, vmid int)
 	}
 	config, err := readTemplate(ctx, c.Client, vmid)
 	if errors.Is(err, errNoGuest) && c.MayMake(vmid) {
-		return nil, false // The apply finds it, or says that it is not there.
+		return nil, false // The apply finds the template, or reports that it is missing.
 	}
 	if err != nil {
 		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("use VM %d as a template", vmid), err)
@@ -126,7 +124,7 @@ func (d *vmDraft) findTemplate(ctx context.Context, c *guests.Checker, vmid int)
 
 var errNoGuest = errors.New("there is no guest")
 
-// readTemplate finds and reads a template by its vmid.
+// readTemplate finds and reads a template by its VMID.
 func readTemplate(ctx context.Context, client *proxmox.Client, vmid int) (*guestconfig.Config, error) {
 	guest, listed, err := client.View.Guest(ctx, vmid)
 	switch {
@@ -137,7 +135,7 @@ func readTemplate(ctx context.Context, client *proxmox.Client, vmid int) (*guest
 	case listed:
 		config, err := client.View.VMConfig(ctx, guest.Node, vmid)
 		if err == nil && !config.Template() {
-			err = fmt.Errorf("VM %d %q is not a template: convert it in Proxmox VE, or name another", vmid, config.Get("name"))
+			err = fmt.Errorf("VM %d %q is not a template: convert it in Proxmox VE, or choose another template", vmid, config.Get("name"))
 		}
 		return config, err
 	}
@@ -148,11 +146,11 @@ func readTemplate(ctx context.Context, client *proxmox.Client, vmid int) (*guest
 	if free {
 		return nil, fmt.Errorf("%w %d in the cluster", errNoGuest, vmid)
 	}
-	return nil, fmt.Errorf("guest %d exists, but the token may not see it: the privilege VM.Audit on /vms/%d is missing, and VM.Clone is needed too", vmid, vmid)
+	return nil, fmt.Errorf("guest %d exists, but the token cannot see it: the privilege VM.Audit on /vms/%d is missing, and VM.Clone is needed too", vmid, vmid)
 }
 
-// checkBootDisk refuses a first slot that only looks like the boot disk: it
-// would be a new, empty disk beside the one that the guest boots from.
+// checkBootDisk rejects the first slot of a bus if it is likely mistaken for the boot disk: it
+// would be a new, empty disk next to the one that the guest boots from.
 func (d *vmDraft) checkBootDisk(template *guestconfig.Config) {
 	boot, ok := template.BootDisk()
 	if !ok {
@@ -167,7 +165,8 @@ func (d *vmDraft) checkBootDisk(template *guestconfig.Config) {
 			continue
 		}
 		d.Diags.AddAttributeError(settings.At("disks").AtMapKey(slot), fmt.Sprintf("The boot disk of %s is %s, not %s", origin(template), boot, slot),
-			fmt.Sprintf("%s would be a new, empty disk. Name %s to grow the boot disk. To add an empty disk at %s all the same, name %s too, for example as %s = {}.", slot, boot, slot, boot, boot))
+			fmt.Sprintf("%s would be a new, empty disk. Configure %s to grow the boot disk. To add an empty disk at %s anyway, "+
+				"configure %s too, for example as %s = {}.", slot, boot, slot, boot, boot))
 	}
 }
 
@@ -186,7 +185,8 @@ func (d *vmDraft) checkTemplateDisk(template *guestconfig.Config, slot string, d
 		d.checkHostDevice(here, slot, real, disk)
 		return
 	}
-	// What a VM is restored from says what is on its disks, whatever they were made from once.
+	// The backup determines a restored VM's disk contents, whatever image they were first imported
+	// from.
 	if !settings.IsNull(disk["import_from"]) && !guests.IsRestored(d.Plan) {
 		d.Diags.AddAttributeError(here.AtName("import_from"), "Cannot import an image: "+slot+" comes from the template",
 			fmt.Sprintf("Template %d has %s=%s. Use import_from in another slot, or in a VM without a template.", template.VMID, slot, template.Get(slot)))
@@ -196,7 +196,7 @@ func (d *vmDraft) checkTemplateDisk(template *guestconfig.Config, slot string, d
 	}
 }
 
-// checkDiskRemovals refuses to detach the disk that the guest boots from.
+// checkDiskRemovals rejects detaching the boot disk.
 func (d *vmDraft) checkDiskRemovals(ctx context.Context, c *guests.Checker) {
 	removed := guests.Removed("disks", d.Applied, d.Config)
 	if len(removed) == 0 {

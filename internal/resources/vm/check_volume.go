@@ -19,8 +19,8 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
-// checkVolumes rejects what Proxmox VE would reject of the configured volumes, or would silently do
-// in another way.
+// checkVolumes rejects volume settings that Proxmox VE would reject, or would silently apply
+// differently.
 func (d *vmDraft) checkVolumes(ctx context.Context, c *guests.Checker) {
 	moves := map[string]path.Path{}
 	d.eachVolume(func(slot string, at path.Path, volume map[string]attr.Value) {
@@ -54,8 +54,7 @@ func (d *vmDraft) checkVolumes(ctx context.Context, c *guests.Checker) {
 	c.RejectSnapshotted(ctx, moves)
 }
 
-// storageOfNew is the storage that a new volume is created on unless it names one, "" where that
-// is not known.
+// storageOfNew returns the default storage for a new volume, or "" if it is not known.
 func (d *vmDraft) storageOfNew(slot string) string {
 	switch {
 	case !d.Creates():
@@ -66,14 +65,16 @@ func (d *vmDraft) storageOfNew(slot string) string {
 	return cmp.Or(d.template.Disks()[slot].Storage(), d.plannedBootStorage(d.template))
 }
 
-// plannedBootStorage is the boot disk's storage after its move, which comes before new volumes are created.
+// plannedBootStorage returns the boot disk's storage after its move, which happens before new
+// volumes are created.
 func (d *vmDraft) plannedBootStorage(config *guestconfig.Config) string {
 	boot, _ := config.BootDisk()
 	disk := settings.Entries(d.Config.Values["disks"])[boot]
 	return cmp.Or(settings.TextOf(settings.Fields(disk)["storage"]), bootStorage(config))
 }
 
-// devicesAsConfig is the VM's configuration as far as the state has it.
+// devicesAsConfig returns the VM's cached configuration, or else as much of it as the state
+// contains.
 func (d *vmDraft) devicesAsConfig() *guestconfig.Config {
 	if d.Client != nil {
 		if config, seen := d.Client.View.Seen(guestconfig.KindVM, d.State.Text("node"), d.State.Integer("vmid")); seen {
@@ -87,9 +88,9 @@ func (d *vmDraft) devicesAsConfig() *guestconfig.Config {
 	return config
 }
 
-// checkFormat rejects a format that the volume's storage does not support: Proxmox VE would copy
-// the disk into the storage's own format, at every apply. otherwise is the storage of a volume
-// that names none.
+// checkFormat rejects a format that the volume's storage does not support: on every apply, Proxmox
+// VE would copy the disk into the storage's default format. otherwise is the storage to use if the
+// volume specifies none.
 func (d *vmDraft) checkFormat(ctx context.Context, c *guests.Checker, at path.Path, volume map[string]attr.Value, otherwise string) {
 	format := settings.TextOf(volume["format"])
 	if format == "" || isUnknown(volume["storage"]) {
@@ -130,8 +131,8 @@ func (d *vmDraft) checkLiveMove(ctx context.Context, c *guests.Checker, at path.
 		reason+` Set power = "stopped" for this apply, and start the VM again afterwards.`)
 }
 
-// machineBefore10 is a machine type that is pinned to a version which cannot change a running
-// disk's aio.
+// machineBefore10 matches a machine type that is pinned to a version that cannot change the aio
+// mode of a running VM's disk.
 var machineBefore10 = regexp.MustCompile(`pc-(?:i440fx|q35)-\d\.`)
 
 // losesIOUring reports whether a running disk uses io_uring and moves to a storage without it.
@@ -150,8 +151,9 @@ func (d *vmDraft) losesIOUring(ctx context.Context, c *guests.Checker, disk code
 	return err == nil && !lacks(disk.Storage()) && (version.Major < 9 || machineBefore10.MatchString(d.devicesAsConfig().Get("machine")))
 }
 
-// checkBackupDrives rejects a backup whose drives Proxmox VE restores wrongly: it rewrites a
-// drive's line only if that has no space, and otherwise leaves the original's volume in it.
+// checkBackupDrives rejects a backup whose drives Proxmox VE restores incorrectly: it rewrites a
+// drive's line only if the line contains no space, and otherwise leaves the original's volume in
+// it.
 func (d *vmDraft) checkBackupDrives(backup *guestconfig.Config) {
 	volumes := backup.Volumes()
 	for _, slot := range slices.Sorted(maps.Keys(volumes)) {

@@ -29,8 +29,8 @@ func (a *vmApply) clone(ctx context.Context) error {
 	return a.Take(lifecycle.CreateClone(ctx, a.Client, a.cloneSpec(ctx, template, way)))
 }
 
-// storageOfClone is the storage for the disks of a new VM; "" for those of its template's, or
-// of its backup's.
+// storageOfClone returns the storage for a new VM's disks, or "" to keep the storages of its
+// template or backup.
 func (a *vmApply) storageOfClone() string {
 	if isLinked(a.Plan) {
 		return ""
@@ -38,8 +38,9 @@ func (a *vmApply) storageOfClone() string {
 	return cmp.Or(a.Plan.Text("storage"), a.Defaults.Storage)
 }
 
-// landing is the storage for volumes that are copied when the VM moves, "" for the one of
-// the same name. What was cloned beside its template comes to its storage so.
+// landing returns the target storage for volumes that a migration copies, or "" for the storage of
+// the same name. This is how a VM that was cloned on its template's node reaches its configured
+// storage.
 func (a *vmApply) landing() string {
 	if !a.First {
 		return ""
@@ -47,8 +48,8 @@ func (a *vmApply) landing() string {
 	return a.storageOfClone()
 }
 
-// cloneSpec says what to clone. A description that is not configured is the
-// template's, which the marker would replace.
+// cloneSpec describes the clone. If no description is configured, it passes on the template's,
+// which the marker would otherwise replace.
 func (a *vmApply) cloneSpec(ctx context.Context, template *guestconfig.Config, way way) lifecycle.CloneSpec {
 	description := a.Plan.Text("description")
 	if settings.IsNull(a.Config.Values["description"]) {
@@ -63,11 +64,11 @@ func (a *vmApply) cloneSpec(ctx context.Context, template *guestconfig.Config, w
 	}
 }
 
-// isLinked reports whether a VM is, or is to be, a linked clone.
+// isLinked reports whether a VM is, or will be, a linked clone.
 func isLinked(d settings.Document) bool { return settings.IsTrue(d.Values["linked_clone"]) }
 
-// planStorage plans the storage of the VM's disks. What was cloned beside its template and
-// was not migrated yet has one of the template's.
+// planStorage plans the storage of the VM's disks. A VM that was cloned on its template's node and
+// has not been migrated yet is still on one of the template's storages.
 func (d *vmDraft) planStorage() {
 	if d.Unfinished() && d.Moves() {
 		d.Plan.Values["storage"] = d.Config.Values["storage"]
@@ -76,8 +77,8 @@ func (d *vmDraft) planStorage() {
 	d.PlanFixed("storage")
 }
 
-// planLinked plans whether the VM is a linked clone, which matters only when it is made.
-// Of an imported one nobody knows.
+// planLinked plans linked_clone, which matters only at creation. It cannot be determined for an
+// imported VM.
 func (d *vmDraft) planLinked() {
 	const name = "linked_clone"
 	config := d.Config.Values[name]
@@ -85,7 +86,7 @@ func (d *vmDraft) planLinked() {
 	case d.Creates():
 		d.Plan.Values[name] = config
 		if isLinked(d.Config) && !settings.IsNull(d.Config.Values["storage"]) {
-			d.Diags.AddAttributeError(settings.At("storage"), "A linked clone has no storage of its own",
+			d.Diags.AddAttributeError(settings.At("storage"), "storage cannot be set for a linked clone",
 				"Its disks stay on the template's storage. Remove storage or linked_clone.")
 		}
 	case settings.IsNull(config) || d.Undecided(config):
@@ -97,8 +98,8 @@ func (d *vmDraft) planLinked() {
 	}
 }
 
-// checkLinked refuses a linked clone of disks that are no base images. PVE makes them
-// of a template's, but on LVM and iSCSI.
+// checkLinked rejects a linked clone of disks that are not base images. PVE converts a template's
+// disks to base images, except on LVM and iSCSI.
 func (d *vmDraft) checkLinked(template *guestconfig.Config) {
 	if !isLinked(d.Config) {
 		return
@@ -119,8 +120,8 @@ func (d *vmDraft) checkLinked(template *guestconfig.Config) {
 	}
 }
 
-// checkElsewhere refuses a clone to another node than the template's that cannot be, and
-// says in the plan where the VM is migrated there.
+// checkElsewhere rejects an impossible clone to a node other than the template's, and warns if the
+// VM has to be migrated there.
 func (d *vmDraft) checkElsewhere(ctx context.Context, c *guests.Checker, template *guestconfig.Config) {
 	here := settings.At("node")
 	way, err := findWay(ctx, c.Client, template, c.Node, d.storage())
@@ -134,6 +135,6 @@ func (d *vmDraft) checkElsewhere(ctx context.Context, c *guests.Checker, templat
 	default:
 		d.relocates = true
 		d.Diags.AddAttributeWarning(here, fmt.Sprintf("The VM is cloned on %s, and migrated to %s before its first start", template.Node, c.Node),
-			fmt.Sprintf("PVE clones to another node only from shared storages to shared ones, and %s and %s do not share %s. One apply does both.", template.Node, c.Node, way.local))
+			fmt.Sprintf("PVE clones to another node only between shared storages, and %s and %s do not share %s. Both steps run in the same apply.", template.Node, c.Node, way.local))
 	}
 }

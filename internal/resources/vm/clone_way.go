@@ -15,24 +15,24 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
-// way is how a clone gets to its node.
+// way describes how a clone gets to its target node.
 type way struct {
-	// node is where PVE makes it, "" for the template's. From another one than its own the
-	// VM is migrated, before its first start.
+	// node is where PVE creates the clone, or "" for the template's node. If that is not the target
+	// node, the VM is migrated before its first start.
 	node string
-	// storage and format are those of its disks there, "" for the template's.
+	// storage and format apply to the clone's disks on that node. "" keeps the template's.
 	storage, format string
-	// local is the storage for which PVE does not clone to the VM's node, "" where it does.
+	// local is the storage that prevents a direct clone to the target node, or "" if there is none.
 	local string
 }
 
-// findWay finds the way of a clone to a node and a storage, or what speaks against it. PVE
-// clones to another node only from shared storages to such. Anything else is cloned beside
-// its template, and its disks are copied when it moves.
+// findWay works out how to clone a template to a node and storage, or why that is impossible. PVE
+// clones to another node only between shared storages. Anything else is cloned on the template's
+// node, and a migration then copies its disks.
 func findWay(ctx context.Context, client *proxmox.Client, template *guestconfig.Config, node, storage string) (way, error) {
 	drives := driveStorages(template)
 	if len(drives) == 0 {
-		return way{node: node}, nil // PVE would refuse a storage of another node.
+		return way{node: node}, nil // PVE would reject a storage of another node.
 	}
 	if node == "" || node == template.Node {
 		return way{node: node, storage: storage}, nil
@@ -58,7 +58,7 @@ func findWay(ctx context.Context, client *proxmox.Client, template *guestconfig.
 	if storage != "" && !storageIn(here, storage).Allows(kind.Content) {
 		found.storage = ""
 		if !slices.Contains([]string{"dir", "nfs", "cifs"}, storageIn(there, storage).Type) {
-			found.format = "raw" // PVE converts nothing when it copies.
+			found.format = "raw" // PVE does not convert disks when it copies them.
 		}
 	}
 	for _, slot := range slices.Sorted(maps.Keys(drives)) {
@@ -69,8 +69,8 @@ func findWay(ctx context.Context, client *proxmox.Client, template *guestconfig.
 	return found, nil
 }
 
-// deviceOfNode is a slot of a template that has a device of its node, and of no resource
-// mapping; "" for none.
+// deviceOfNode returns a slot in which the template uses a host device without a resource mapping,
+// or "" if there is none.
 func deviceOfNode(template *guestconfig.Config) string {
 	for _, slot := range slices.Sorted(maps.Keys(template.Current)) {
 		value := template.Get(slot)
@@ -82,14 +82,14 @@ func deviceOfNode(template *guestconfig.Config) string {
 	return ""
 }
 
-// isPassthrough reports whether a slot holds a PCI or USB device by its address on the node.
+// isPassthrough reports whether a slot contains a PCI or USB device given by its host address.
 func isPassthrough(slot, value string) bool {
 	host, _ := settings.Prop{Name: "host", Bare: true}.Get(value)
 	return host != "" && (vmsettings.PCIGroup.Has(slot) || vmsettings.USBGroup.Has(slot) && !strings.EqualFold(host, "spice"))
 }
 
-// checkCopy says why PVE would not bring one of a template's drives to another node, and
-// to the storage there.
+// checkCopy returns an error if PVE cannot copy one of a template's drives to the target node and
+// storage.
 func checkCopy(template *guestconfig.Config, slot string, found way, storage string, here, there []proxmox.NodeStorage) error {
 	disk, err := codec.ParseDisk(template.Get(slot))
 	if err != nil {
@@ -102,21 +102,21 @@ func checkCopy(template *guestconfig.Config, slot string, found way, storage str
 	case isImage && !bool(from.Shared):
 		return fmt.Errorf("PVE does not copy ISO images, so %s has to be ejected from the template's drive", disk.Volume)
 	case isImage, found.storage != "", bool(from.Shared) && storage == "":
-		return nil // It stays, or is cloned to where it goes.
+		return nil // The drive stays where it is, or is cloned directly to its storage.
 	case bool(from.Shared):
 		return fmt.Errorf("PVE does not copy disks from a shared storage, and that node has no storage %s", storage)
 	case to.Storage == "" && storage != "":
-		return nil // It is misspelt, or not on that node, which is said of all storages alike.
+		return nil // The general storage check reports a storage that is misspelled or missing on that node.
 	case !to.Allows(kind.Content):
-		return fmt.Errorf("the other node has no storage %s for disks, so set storage to one that it has", disk.Storage())
+		return fmt.Errorf("the target node has no storage %s for disks, so set storage to one that it has", disk.Storage())
 	case (from.Type == "zfspool") != (to.Type == "zfspool"):
 		return fmt.Errorf("PVE copies from ZFS only to ZFS, and %s is %s", to.Storage, to.Type)
 	}
 	return nil
 }
 
-// storageIn finds a storage by its name. One that is not there, or cannot be used, allows
-// nothing.
+// storageIn finds a storage by name. For a missing or unusable one it returns the zero value, which
+// allows no content.
 func storageIn(storages []proxmox.NodeStorage, name string) proxmox.NodeStorage {
 	i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == name && bool(s.Enabled) && bool(s.Active) })
 	if i < 0 {
@@ -125,8 +125,8 @@ func storageIn(storages []proxmox.NodeStorage, name string) proxmox.NodeStorage 
 	return storages[i]
 }
 
-// driveStorages are the storages of a template's drives, by slot: those of its disks, its
-// firmware's and its images. A clone of one that has none makes no volumes.
+// driveStorages returns the storages of a template's disks, firmware volumes and ISO images, by
+// slot. Cloning a template that has none creates no volumes.
 func driveStorages(template *guestconfig.Config) map[string]string {
 	storages := map[string]string{}
 	for slot, value := range template.Current {

@@ -22,12 +22,11 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// cloudInitSlots are where a cloud-init drive goes, in PVE's own order of
-// preference.
+// cloudInitSlots are the slots for a cloud-init drive, in PVE's order of preference.
 var cloudInitSlots = []string{"ide2", "ide0", "ide1", "ide3"}
 
-// drivePlace is where a cloud-init drive is, or is to be. A field is empty where any will do, and
-// both are for a VM without the drive.
+// drivePlace is the actual or configured location of a cloud-init drive. An empty field accepts any
+// value. Both are empty for a VM without the drive.
 type drivePlace struct{ slot, storage string }
 
 func drivePlaceIn(d settings.Document) drivePlace {
@@ -35,7 +34,8 @@ func drivePlaceIn(d settings.Document) drivePlace {
 	return drivePlace{settings.TextOf(cloudInit[vmsettings.DriveSlotName]), settings.TextOf(cloudInit[vmsettings.DriveStorageName])}
 }
 
-// drivePlaceOf finds a VM's drive, also one that is pending: Proxmox VE allows no second one then.
+// drivePlaceOf finds a VM's cloud-init drive, including a pending one, which also keeps Proxmox VE
+// from adding a second.
 func drivePlaceOf(config *guestconfig.Config) drivePlace {
 	for _, values := range []map[string]string{config.Current, config.Pending} {
 		for slot, value := range values {
@@ -47,12 +47,12 @@ func drivePlaceOf(config *guestconfig.Config) drivePlace {
 	return drivePlace{}
 }
 
-// differsFrom reports whether a drive is elsewhere than p asks for.
+// differsFrom reports whether a drive is not where p requires it.
 func (p drivePlace) differsFrom(held drivePlace) bool {
 	return p.slot != "" && p.slot != held.slot || p.storage != "" && p.storage != held.storage
 }
 
-// heldDrive is where a VM has its cloud-init drive, by its state.
+// heldDrive returns the location of a VM's cloud-init drive according to its state.
 func heldDrive(state settings.Document) drivePlace {
 	devices := settings.Entries(state.Values["devices"])
 	slot := guests.CloudInitDrive(devices)
@@ -65,8 +65,8 @@ func movesCloudInitDrive(config, state settings.Document) bool {
 	return held.slot != "" && drivePlaceIn(config).differsFrom(held)
 }
 
-// checkCloudInitDrive rejects a slot that is taken, and a move while the VM runs: PVE allows one such
-// drive, and does not unplug it.
+// checkCloudInitDrive rejects an occupied slot, and a move while the VM is running: PVE allows only
+// one cloud-init drive, and cannot hot-unplug it.
 func (d *vmDraft) checkCloudInitDrive() {
 	slot, here := drivePlaceIn(d.Config).slot, settings.At(vmsettings.CloudInitGroup.Name)
 	if slot != "" && !d.isUnclaimed(slot) {
@@ -83,16 +83,16 @@ func (d *vmDraft) checkCloudInitDrive() {
 	}
 }
 
-// checkDriveSlot rejects what the VM or its template has in the configured slot, unless that is
-// the cloud-init drive.
+// checkDriveSlot rejects any device other than the cloud-init drive that the VM or its template has
+// in the configured slot.
 func (d *vmDraft) checkDriveSlot(device string) {
 	if drive, err := codec.ParseDisk(device); device != "" && err == nil && !drive.IsCloudInit() {
 		d.Diags.AddAttributeError(settings.At(vmsettings.CloudInitGroup.Name).AtName(vmsettings.DriveSlotName), drivePlaceIn(d.Config).slot+" is in use",
-			"It holds "+device+". Choose a free slot for the cloud-init drive.")
+			"It contains "+device+". Choose a free slot for the cloud-init drive.")
 	}
 }
 
-// readCloudInitDrive reports where the drive is, as far as that is configured.
+// readCloudInitDrive refreshes the drive's slot and storage, if they are configured.
 func readCloudInitDrive(state settings.Document, config *guestconfig.Config) {
 	configured, held := drivePlaceIn(state), drivePlaceOf(config)
 	if !configured.differsFrom(held) {
@@ -107,8 +107,8 @@ func readCloudInitDrive(state settings.Document, config *guestconfig.Config) {
 	state.Values[vmsettings.CloudInitGroup.Name] = vmsettings.CloudInitGroup.Object(cloudInit)
 }
 
-// removeMisplacedDrive deletes a cloud-init drive that is elsewhere than configured, for the next
-// write to create it again. It holds nothing but what PVE generates from the configuration.
+// removeMisplacedDrive deletes a cloud-init drive that is not where it is configured, so that the
+// next write recreates it. The drive contains only what PVE generates from the configuration.
 func (a *vmApply) removeMisplacedDrive(ctx context.Context, config *guestconfig.Config) error {
 	held := drivePlaceOf(config)
 	if held.slot == "" || !drivePlaceIn(a.Config).differsFrom(held) {
@@ -127,8 +127,8 @@ func (a *vmApply) removeMisplacedDrive(ctx context.Context, config *guestconfig.
 	return nil
 }
 
-// addCloudInitDrive adds the drive through which PVE passes cloud-init's data,
-// where that is configured and the VM has none.
+// addCloudInitDrive adds the drive through which PVE passes cloud-init data, if cloud_init is
+// configured and the VM has no such drive.
 func (a *vmApply) addCloudInitDrive(config *guestconfig.Config, values map[string]string) (err error) {
 	if settings.IsNull(a.Config.Values[vmsettings.CloudInitGroup.Name]) || drivePlaceOf(config).slot != "" {
 		return nil
@@ -145,14 +145,14 @@ func (a *vmApply) addCloudInitDrive(config *guestconfig.Config, values map[strin
 	return err
 }
 
-// imageKey is a key whose value PVE writes into the cloud-init drive's image.
+// imageKey matches the keys whose values PVE writes into the cloud-init drive's image.
 var imageKey = regexp.MustCompile(`^(ci[a-z]+|sshkeys|nameserver|searchdomain|ipconfig\d+|name)$`)
 
-// outdatesImage reports whether an update changes something of what is in the
-// image of a guest's cloud-init drive: of network devices that is the address.
+// outdatesImage reports whether an update changes the contents of a guest's cloud-init image. For
+// network devices, only the MAC address counts.
 func outdatesImage(config *guestconfig.Config, update proxmox.ConfigUpdate) bool {
 	if config.Get(drivePlaceOf(config).slot) == "" {
-		return false // PVE makes one when it adds the drive.
+		return false // PVE generates the image when it adds the drive.
 	}
 	return slices.ContainsFunc(append(slices.Collect(maps.Keys(update.Set)), update.Delete...), func(key string) bool {
 		before, _ := vmsettings.NICMAC{}.Get(config.Wanted(key))
@@ -161,10 +161,10 @@ func outdatesImage(config *guestconfig.Config, update proxmox.ConfigUpdate) bool
 	})
 }
 
-// regenerateImage has PVE make the image anew for a guest that ran all the time: otherwise
-// PVE does so only when it starts the guest, and one that reboots by itself would
-// read the old one. Nothing restarts. A run that is killed before the call leaves it
-// to that start.
+// regenerateImage regenerates the cloud-init image of a guest that kept running. PVE otherwise does
+// so only when it starts the guest, so a guest that reboots itself would read the old image.
+// Nothing is restarted. If the run is killed before this call, the image is regenerated at the next
+// start.
 func (a *vmApply) regenerateImage(ctx context.Context) error {
 	before := a.State.Text("status")
 	if !a.outdatesImage || before == "" || before == guests.PowerStopped || a.Status() == guests.PowerStopped {

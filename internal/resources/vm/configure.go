@@ -21,9 +21,8 @@ import (
 	"terraform-provider-proxmox/internal/textfile"
 )
 
-// configure brings the VM to its node, places the seed, brings volumes to their size and
-// storage, and writes the configuration: in this order, since a disk's size is part of
-// what is written.
+// configure migrates the VM to its node, places the seed, resizes and moves volumes, and writes the
+// configuration. The order matters, because a disk's size is part of what is written.
 func (a *vmApply) configure(ctx context.Context) error {
 	config, err := a.reach(ctx)
 	if err != nil {
@@ -54,9 +53,9 @@ func (a *vmApply) configure(ctx context.Context) error {
 	return a.noteHeld(ctx)
 }
 
-// write writes the configuration, without what the node does not know. PVE
-// appends each CD-ROM drive that is written to the boot order, before or after it
-// takes the one that is written along: a configured order takes a second write.
+// write writes the configuration, omitting what the node does not support. PVE appends each written
+// CD-ROM drive to the boot order, either before or after it applies the order in the same request,
+// so a configured order needs a second write.
 func (a *vmApply) write(ctx context.Context) error {
 	err := a.Configure(ctx, a.compare)
 	if a.forgoUpgrade(err) {
@@ -69,8 +68,8 @@ func (a *vmApply) write(ctx context.Context) error {
 	return a.Configure(ctx, a.compare)
 }
 
-// compare says what to change in a guest's configuration, all at once. The marker
-// says "creating" until all else is done.
+// compare returns all changes to a guest's configuration as one update. The marker keeps "creating"
+// until everything else is done.
 func (a *vmApply) compare(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 	w, err := a.wanted(config)
 	if err != nil {
@@ -80,8 +79,8 @@ func (a *vmApply) compare(config *guestconfig.Config) (proxmox.ConfigUpdate, err
 		return proxmox.ConfigUpdate{}, err
 	}
 	for _, slot := range a.destroyedSlots() {
-		if config.Get(slot) != "" { // One that is only pending was never plugged in.
-			w.Now[slot] = w.Real[slot] // Removed with its volume, in a call of its own.
+		if config.Get(slot) != "" { // A drive that is only pending was never plugged in.
+			w.Now[slot] = w.Real[slot] // Removed with its volume, in a separate call.
 		}
 	}
 	marker := codec.Marker{UID: a.Guest.UID, VMID: a.Guest.VMID, Creating: a.First}
@@ -103,8 +102,8 @@ func (a *vmApply) compare(config *guestconfig.Config) (proxmox.ConfigUpdate, err
 	return update, nil
 }
 
-// wanted are the values that a guest is to have, beside those that it has: all that is
-// configured, but for its seed.
+// wanted returns a guest's desired values alongside its current ones. It covers everything
+// configured except the seed.
 func (a *vmApply) wanted(config *guestconfig.Config) (*settings.Writer, error) {
 	w, err := a.Writer(config, func(g *settings.Group, slot string, planned map[string]attr.Value) (string, error) {
 		return a.newDevice(config, g, slot, planned)
@@ -129,7 +128,7 @@ func setsDrive(update proxmox.ConfigUpdate) bool {
 // upgradeKey is the configuration key of cloud_init.upgrade.
 const upgradeKey = "ciupgrade"
 
-// sizes are the configured sizes of disks, by slot.
+// sizes returns the configured disk sizes, by slot.
 func (a *vmApply) sizes() map[string]attr.Value {
 	sizes := map[string]attr.Value{}
 	configured := settings.Entries(a.Config.Values["disks"])
@@ -141,10 +140,10 @@ func (a *vmApply) sizes() map[string]attr.Value {
 	return sizes
 }
 
-// keepGrowth has the values of configured disks say how large their volumes
-// are. PVE writes a new size into the value in force alone: one that waits for
-// the next start would bring the size of before back into the configuration, and
-// PVE corrects that no more, as the volume has the new one.
+// keepGrowth updates the size in each configured disk's value to the volume's actual size. PVE
+// writes a new size only into the active value. A pending value would restore the old size in the
+// configuration at the next start, and PVE would never correct it, because the volume already has
+// the new size.
 func (a *vmApply) keepGrowth(config *guestconfig.Config, values map[string]string) error {
 	disks := config.Disks()
 	for slot := range settings.Entries(a.Config.Values["disks"]) {
@@ -167,7 +166,7 @@ func (a *vmApply) keepGrowth(config *guestconfig.Config, values map[string]strin
 	return nil
 }
 
-// newDevice is the first value of a slot that the guest lacks.
+// newDevice returns the initial value for a slot that the guest lacks.
 func (a *vmApply) newDevice(config *guestconfig.Config, g *settings.Group, slot string, planned map[string]attr.Value) (string, error) {
 	switch g.Name {
 	case vmsettings.DisksGroup.Name:
@@ -189,7 +188,8 @@ func newSerial(planned map[string]attr.Value) string {
 	return vmsettings.SerialSocket
 }
 
-// newDisk asks for a new volume: PVE takes "storage:size" with the size in GiB.
+// newDisk returns the value that adds a disk. For a new volume, PVE takes "storage:size" with the
+// size in GiB.
 func (a *vmApply) newDisk(config *guestconfig.Config, slot string, planned map[string]attr.Value) (string, error) {
 	if volume := settings.TextOf(planned["attach"]); volume != "" {
 		return volume, checkUnused(config, slot, volume)
@@ -197,7 +197,7 @@ func (a *vmApply) newDisk(config *guestconfig.Config, slot string, planned map[s
 	if existing := cmp.Or(heldVolumes(a.Config)[slot], settings.TextOf(planned["host_device"])); existing != "" {
 		return existing, nil
 	}
-	image, size := settings.TextOf(planned["import_from"]), "0" // PVE wants no other beside an image.
+	image, size := settings.TextOf(planned["import_from"]), "0" // PVE requires size 0 with an image.
 	if wanted, _ := planned["size_gib"].(types.Float64); image == "" && settings.IsKnown(wanted) {
 		size = strconv.FormatFloat(wanted.ValueFloat64(), 'f', -1, 64)
 	} else if image == "" {
@@ -213,7 +213,7 @@ func (a *vmApply) newDisk(config *guestconfig.Config, slot string, planned map[s
 	return newDrive(storage, size, image, settings.TextOf(planned["format"]))
 }
 
-// newDrive is the property string that creates a disk; image and format may be empty.
+// newDrive returns the property string that creates a disk. image and format may be empty.
 func newDrive(storage, size, image, format string) (string, error) {
 	disk, err := codec.NewVolume(storage, size)
 	for _, property := range [][2]string{{"import-from", image}, {"format", format}} {
@@ -235,13 +235,13 @@ func (a *vmApply) newNIC(slot string, planned map[string]attr.Value) (string, er
 	return settings.Prop{Name: "bridge"}.Put(device, a.Defaults.Bridge)
 }
 
-// storage is where new volumes of the guest go: the VM's storage, else the one
-// that its boot disk is on, or is made on.
+// storage returns the storage for the guest's new volumes: the VM's storage, or else the one that
+// its boot disk is on or will be created on.
 func (a *vmApply) storage(config *guestconfig.Config) string {
 	return cmp.Or(a.Plan.Text("storage"), bootStorage(config), a.Defaults.Storage, firstStorage(a.Config))
 }
 
-// firstStorage is the storage of the first configured disk that names one, "" for none.
+// firstStorage returns the storage of the first configured disk that specifies one, or "".
 func firstStorage(config settings.Document) string {
 	disks := settings.Entries(config.Values["disks"])
 	for _, slot := range slices.Sorted(maps.Keys(disks)) {
@@ -252,8 +252,8 @@ func firstStorage(config settings.Document) string {
 	return ""
 }
 
-// bootStorage is the storage that a guest's boot disk is on, or the first of
-// its disks if it boots from no volume.
+// bootStorage returns the storage of a guest's boot disk, or of its first disk if it does not boot
+// from a volume.
 func bootStorage(config *guestconfig.Config) string {
 	disks := config.Disks()
 	if boot, ok := config.BootDisk(); ok && disks[boot].Storage() != "" {
@@ -267,9 +267,8 @@ func bootStorage(config *guestconfig.Config) string {
 	return ""
 }
 
-// writePassword sets the password where it is new or its version changed, and
-// deletes one that is no longer configured. What PVE has cannot be compared: it
-// shows a mask.
+// writePassword sets the password if it is new or its version changed, and deletes one that is no
+// longer configured. The current password cannot be compared, because PVE masks it.
 func (a *vmApply) writePassword(update *proxmox.ConfigUpdate) {
 	here := settings.At("cloud_init").AtName("password_wo")
 	given := settings.Fields(a.Config.Values["cloud_init"])

@@ -8,27 +8,27 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 )
 
-// vmApply is the apply of a VM.
+// vmApply carries the state of one create or update of a VM.
 type vmApply struct {
 	*guests.Apply
 	seed       seedWork
 	reinstalls reinstalls
-	// keepsPassword is set where the configured password is taken for that of an imported VM.
+	// keepsPassword is set if the configured password is treated as the one that an imported VM
+	// already has.
 	keepsPassword bool
-	// withoutUpgrade is set once the node turned out not to know ciupgrade.
+	// withoutUpgrade is set once the node has rejected ciupgrade as unknown.
 	withoutUpgrade bool
-	// writesDrive is whether the last write sets a CD-ROM drive.
+	// writesDrive is set if the last write sets a CD-ROM drive.
 	writesDrive bool
 	// movedDrive is where the cloud-init drive was, if the apply has removed it.
 	movedDrive drivePlace
-	// outdatesImage is set once something of what is in the cloud-init drive's
-	// image was written.
+	// outdatesImage is set once a setting contained in the cloud-init image has been written.
 	outdatesImage bool
 }
 
-// Create makes the VM, from a backup, as a clone of its template or without one, configures and starts
-// it, and waits for what wait_for names. What was made is in the state even where that
-// fails.
+// Create creates the VM from a backup, from a template or from scratch. It then configures and
+// starts the VM, and waits as wait_for specifies. A VM that was created is saved to the state even
+// if a later step fails.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	begun := r.BeginCreate(ctx, req, resp)
 	if begun == nil {
@@ -59,8 +59,8 @@ func (a *vmApply) make(ctx context.Context) error {
 	return a.build(ctx)
 }
 
-// finish configures and starts a new VM, waits as configured, and then says in its
-// marker that it is finished.
+// finish configures and starts a new VM, waits as configured, and then marks the VM as finished in
+// its marker.
 func (a *vmApply) finish(ctx context.Context) error {
 	if err := a.configure(ctx); err != nil {
 		return err

@@ -6,7 +6,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 )
 
-// Delete destroys the VM, and then its seeds. It succeeds where the VM is already gone.
+// Delete destroys the VM and then its seeds. It succeeds if the VM is already gone.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	ctx, d, cancel := r.BeginDelete(ctx, req, resp)
 	defer cancel()

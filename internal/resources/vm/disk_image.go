@@ -23,8 +23,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// planImports plans the images that disks were made from as the template is planned:
-// another one replaces the guest. What an imported guest was made from nobody knows.
+// planImports plans each disk's import_from like the template: a different image forces
+// replacement. The images of an imported guest are not known.
 func (d *vmDraft) planImports() {
 	planned, held := settings.Entries(d.Plan.Values["disks"]), settings.Entries(d.State.Values["disks"])
 	for slot, disk := range d.Elements("disks") {
@@ -38,15 +38,15 @@ func (d *vmDraft) planImports() {
 			d.Plan.Values["disks"] = vmsettings.DisksGroup.Mapping(planned)
 			d.warnUndecided(settings.At("disks").AtMapKey(slot).AtName("import_from"), "disks")
 		case settings.IsNull(before["import_from"]):
-			// A disk that was made blank, or an import found: no image is copied into it.
+			// No image is copied into a disk that was created blank or found by an import.
 		case !image.Equal(before["import_from"]):
 			d.Replaces.Append(settings.At("disks").AtMapKey(slot).AtName("import_from"))
 		}
 	}
 }
 
-// freshImages are the images that new disks are to be made from, by slot. The disks of
-// the template are no new ones.
+// freshImages returns the images that new disks are created from, by slot. Disks from the template
+// do not count as new.
 func (d *vmDraft) freshImages() map[string]string {
 	images := map[string]string{}
 	for slot, disk := range d.Elements("disks") {
@@ -61,8 +61,8 @@ func (d *vmDraft) freshImages() map[string]string {
 	return images
 }
 
-// usesOfNew are what new disks take that are made from an image, and the controller that a
-// VM without a template is given.
+// usesOfNew returns the capabilities needed to create disks from images, and to set the controller
+// of a VM without a template.
 func (d *vmDraft) usesOfNew() []tfbase.Use {
 	var uses []tfbase.Use
 	if d.Creates() && !inherits(d.Plan) {
@@ -82,8 +82,8 @@ func (d *vmDraft) usesOfNew() []tfbase.Use {
 	return uses
 }
 
-// checkImports checks that images are where the VM is to be, and no larger than the disk
-// that is made from them.
+// checkImports checks that images exist on the VM's node, and are no larger than the disks created
+// from them.
 func (d *vmDraft) checkImports(ctx context.Context, c *guests.Checker) {
 	images := d.freshImages()
 	for slot, disk := range d.Elements("disks") {
@@ -117,9 +117,9 @@ func (d *vmDraft) checkImport(ctx context.Context, c *guests.Checker, at path.Pa
 	}
 	volume, exists, err := c.Client.View.Importable(ctx, c.Node, image)
 	switch {
-	case copies && (err != nil || !exists): // It takes no right to see another VM's disk to copy it.
+	case copies && (err != nil || !exists): // Copying another VM's disk does not require the privilege to list it.
 	case err != nil:
-		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("look for %s on node %s", image, c.Node), err)
+		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("look up %s on node %s", image, c.Node), err)
 	case !exists:
 		d.refuseAbsent(here, image, c.Node, bool(found.Shared))
 	case volume.Size > 0:
@@ -127,7 +127,7 @@ func (d *vmDraft) checkImport(ctx context.Context, c *guests.Checker, at path.Pa
 	}
 }
 
-// checkOwnerOfSource checks the VM whose disk is copied, and reports whether it may be.
+// checkOwnerOfSource checks the VM whose disk is copied, and reports whether the copy is allowed.
 func (d *vmDraft) checkOwnerOfSource(ctx context.Context, c *guests.Checker, at path.Path, volid string) bool {
 	interrupts, err := lifecycle.CheckImportSource(ctx, c.Client, c.Node, volid)
 	explain.AddAttributeError(d.Diags, at, "import a disk", err)
@@ -145,7 +145,7 @@ func (d *vmDraft) checkOVA(ctx context.Context, c *guests.Checker, at path.Path,
 	_, planned := c.Client.View.PlannedFile(c.Node, archive)
 	switch {
 	case err != nil:
-		explain.AddAttributeError(d.Diags, at, fmt.Sprintf("look for %s on node %s", archive, c.Node), err)
+		explain.AddAttributeError(d.Diags, at, fmt.Sprintf("look up %s on node %s", archive, c.Node), err)
 	case !exists && !planned:
 		d.refuseAbsent(at, archive, c.Node, bool(storage.Shared))
 	case storage.Type != "" && !storage.Allows(kind.Content):
@@ -154,7 +154,7 @@ func (d *vmDraft) checkOVA(ctx context.Context, c *guests.Checker, at path.Path,
 	}
 }
 
-// findStorage finds a storage that the VM's node can use for a kind of content.
+// findStorage finds a storage that the VM's node can use for a content type.
 func (d *vmDraft) findStorage(ctx context.Context, c *guests.Checker, name, content string, at path.Path) (proxmox.NodeStorage, bool) {
 	storages, err := c.Client.View.Storages(ctx, c.Node)
 	if err != nil {
@@ -164,7 +164,7 @@ func (d *vmDraft) findStorage(ctx context.Context, c *guests.Checker, name, cont
 	return tfbase.FindStorage(ctx, c.Client, storages, c.Node, name, content, at, d.Diags)
 }
 
-// refuseAbsent refuses an image that the VM's node does not have.
+// refuseAbsent reports an image that is missing on the VM's node.
 func (d *vmDraft) refuseAbsent(at path.Path, volid, node string, shared bool) {
 	storage, _, _ := strings.Cut(volid, ":")
 	detail := "Upload it, or choose another."
@@ -175,8 +175,8 @@ func (d *vmDraft) refuseAbsent(at path.Path, volid, node string, shared bool) {
 	d.Diags.AddAttributeError(at, fmt.Sprintf("There is no image %s on node %s", volid, node), detail)
 }
 
-// importDisks makes the disks that the guest lacks and that are made from an image, so
-// that they are grown to their size afterwards.
+// importDisks creates the guest's missing disks that come from an image, so that they can be grown
+// to their configured size afterwards.
 func (a *vmApply) importDisks(ctx context.Context, config *guestconfig.Config) (*guestconfig.Config, error) {
 	if len(a.missingImports(config)) == 0 {
 		return config, nil

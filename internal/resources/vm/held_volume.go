@@ -27,7 +27,7 @@ import (
 // isHeld reports whether a disk is configured with a proxmox_volume.
 func isHeld(disk map[string]attr.Value) bool { return !settings.IsNull(disk[vmsettings.HeldName]) }
 
-// heldVolumes are the ids of the proxmox_volumes in a document, by slot; "" where one is unknown.
+// heldVolumes returns the IDs of the proxmox_volumes in a document, by slot. An unknown ID is "".
 func heldVolumes(d settings.Document) map[string]string {
 	volumes := map[string]string{}
 	for slot, disk := range settings.Entries(d.Values[vmsettings.DisksGroup.Name]) {
@@ -42,7 +42,7 @@ func heldAt(slot string) path.Path {
 	return settings.At(vmsettings.DisksGroup.Name).AtMapKey(slot).AtName(vmsettings.HeldName)
 }
 
-// importHeld leaves volume only in the imported disks that another guest owns.
+// importHeld clears volume in all imported disks except those that another guest owns.
 func importHeld(state settings.Document, vmid int) {
 	disks := settings.Entries(state.Values[vmsettings.DisksGroup.Name])
 	for slot, disk := range disks {
@@ -57,15 +57,15 @@ func importHeld(state settings.Document, vmid int) {
 	}
 }
 
-// planRelease tells the plans of volumes that the VM is to be destroyed.
+// planRelease records, for the plans of volumes, that the VM will be destroyed.
 func (r *Resource) planRelease(ctx context.Context, req resource.ModifyPlanRequest, diags *diag.Diagnostics) {
 	if r.Ready() && req.Plan.Raw.IsNull() {
 		r.Data.Volumes.Destroy(settings.Load(ctx, req.State, diags).Integer("vmid"))
 	}
 }
 
-// planHeld compares the VM's volumes with what the other plans of the run say of them. It runs
-// for a plan without changes too, and makes no call.
+// planHeld checks the VM's volumes for conflicts with the other plans of the run. It also runs for
+// a plan without changes, and makes no API call.
 func (d *vmDraft) planHeld(data *tfbase.ProviderData) {
 	name := d.Plan.Values["name"]
 	if d.Client == nil || len(d.Replaces) > 0 || !settings.IsKnown(name) {
@@ -74,7 +74,7 @@ func (d *vmDraft) planHeld(data *tfbase.ProviderData) {
 	for slot := range settings.Entries(d.State.Values["devices"]) {
 		if volid := codec.VolumeIn(d.Device(slot)); codec.IsForeign(volid, d.State.Integer("vmid")) && data.Volumes.Keep(volid) {
 			d.Diags.AddError(fmt.Sprintf("Cannot delete volume %s: it is in use", volid),
-				fmt.Sprintf("%s has it in %s, and Terraform deletes a volume before it updates a VM. Detach it in an apply of its own, or destroy the VM too.", kind.Describe(d.State), slot))
+				fmt.Sprintf("%s has it in %s, and Terraform deletes a volume before it updates a VM. Detach it in a separate apply, or destroy the VM too.", kind.Describe(d.State), slot))
 		}
 	}
 	for slot, volid := range heldVolumes(d.Config) {
@@ -110,13 +110,13 @@ func (d *vmDraft) checkHeld(ctx context.Context, c *guests.Checker, data *tfbase
 	}
 }
 
-// checkHeldSlot refuses settings that belong to the volume, and a slot that has a disk of the VM's
-// own. It reports whether there was neither.
+// checkHeldSlot rejects settings that belong to the volume, and a slot that contains one of the
+// VM's own disks. It reports whether the checks passed.
 func (d *vmDraft) checkHeldSlot(slot string, disk map[string]attr.Value) bool {
 	had, ok := codec.VolumeIn(d.Device(slot)), true
 	imported := settings.Fields(settings.Entries(d.State.Values[vmsettings.DisksGroup.Name])[slot])
 	for _, name := range []string{"size_gib", "storage", "format", "import_from", "attach", "host_device"} {
-		// A generated configuration repeats what the volume has.
+		// A generated configuration repeats the volume's attributes.
 		if !settings.IsNull(disk[name]) && (had != settings.TextOf(disk[vmsettings.HeldName]) || !disk[name].Equal(imported[name])) {
 			d.Diags.AddAttributeError(heldAt(slot).ParentPath().AtName(name), fmt.Sprintf("Cannot set %s of %s: the disk is a proxmox_volume", name, slot),
 				"Remove it here. Size, storage and format are set on the proxmox_volume.")
@@ -128,7 +128,7 @@ func (d *vmDraft) checkHeldSlot(slot string, disk map[string]attr.Value) bool {
 		d.Diags.AddAttributeWarning(heldAt(slot), "A proxmox_volume is not restored",
 			slot+" gets the volume as it is now. The copy from the backup stays as an unused disk of the VM; to use that instead, remove volume.")
 	case inherited, d.Device(slot) != "" && !codec.IsForeign(had, d.State.Integer("vmid")) && !d.Unfinished():
-		d.Diags.AddAttributeError(heldAt(slot), fmt.Sprintf("Cannot attach a volume as %s: the VM has a drive of its own there", slot), "Choose a free slot.")
+		d.Diags.AddAttributeError(heldAt(slot), fmt.Sprintf("Cannot attach a volume as %s: the slot contains one of the VM's own drives", slot), "Choose a free slot.")
 		return false
 	}
 	return ok
@@ -149,20 +149,20 @@ func (d *vmDraft) checkNewHeld(ctx context.Context, c *guests.Checker, data *tfb
 	d.checkReach(ctx, c, slot, volid, v.Holder.Node)
 	var inUse *lifecycle.VolumeInUseError
 	if err := lifecycle.CheckVolumeFree(ctx, c.Client, v, d.State.Integer("vmid")); !errors.As(err, &inUse) {
-		explain.AddAttributeError(d.Diags, heldAt(slot), "find out whether "+volid+" is in use", err)
+		explain.AddAttributeError(d.Diags, heldAt(slot), "check whether "+volid+" is in use", err)
 		return
 	}
-	// A managed VM may be destroyed, or give the volume up, before this one attaches it.
+	// A managed VM may be destroyed, or detach the volume, before this one attaches it.
 	switch first := inUse.Users[0]; {
 	case len(inUse.Users) > 1 || first.Guest.UID == "":
 		d.Diags.AddAttributeError(heldAt(slot), "Cannot attach a volume that is in use", inUse.Error()+". Attaching a volume twice corrupts its data: detach it there first.")
 	case !d.Creates() || first.Name != d.Plan.Text("name"):
-		d.Diags.AddAttributeWarning(heldAt(slot), "A volume that is to be attached is still in use",
-			inUse.Error()+". The apply fails unless that VM is destroyed or gives the volume up first; use depends_on, or two applies.")
+		d.Diags.AddAttributeWarning(heldAt(slot), "A volume to be attached is still in use",
+			inUse.Error()+". The apply fails unless that VM is destroyed or detaches the volume first; use depends_on, or two applies.")
 	}
 }
 
-// checkReach refuses a volume on a local storage of a node unless the VM stays there.
+// checkReach rejects a volume on a node's local storage unless the VM stays on that node.
 func (d *vmDraft) checkReach(ctx context.Context, c *guests.Checker, slot, volid, node string) {
 	storage, _, _ := codec.SplitVolID(volid)
 	shared, err := c.Client.View.IsShared(ctx, node, storage)
@@ -171,7 +171,7 @@ func (d *vmDraft) checkReach(ctx context.Context, c *guests.Checker, slot, volid
 	}
 }
 
-// rejectLocal refuses what a volume on a local storage of a node rules out.
+// rejectLocal rejects settings that conflict with a volume on a node's local storage.
 func (d *vmDraft) rejectLocal(c *guests.Checker, slot, node string) {
 	if conflict := d.localConflict(c, node); conflict != "" {
 		d.Diags.AddAttributeError(heldAt(slot), fmt.Sprintf("Cannot use a volume on a local storage with %s", conflict),
@@ -191,8 +191,8 @@ func (d *vmDraft) localConflict(c *guests.Checker, node string) string {
 	return ""
 }
 
-// checkFutureVolume checks a volume that this run creates, as far as it holds for all that it may
-// be. The check is repeated with its id before the VM is changed.
+// checkFutureVolume checks a volume that this run creates. Its ID is unknown, so it fails only if
+// none of the new volumes would fit. The check is repeated with the ID before the VM is changed.
 func (d *vmDraft) checkFutureVolume(c *guests.Checker, data *tfbase.ProviderData, slot string) {
 	volumes, disks := data.Volumes.Await(d.diskName(slot))
 	fits := func(v tfbase.NewVolume) bool { return v.Node == "" || d.localConflict(c, v.Node) == "" }
@@ -206,7 +206,8 @@ func (d *vmDraft) checkFutureVolume(c *guests.Checker, data *tfbase.ProviderData
 	}
 }
 
-// newHeld are the volumes that the apply attaches, or that an unfinished VM has not started with.
+// newHeld returns the volumes that the apply attaches, or that an unfinished VM has not started
+// with.
 func (a *vmApply) newHeld() []string {
 	volumes, devices := heldVolumes(a.Config), settings.Entries(a.State.Values["devices"])
 	maps.DeleteFunc(volumes, func(slot, volid string) bool {
@@ -215,7 +216,7 @@ func (a *vmApply) newHeld() []string {
 	return slices.Sorted(maps.Values(volumes))
 }
 
-// checkHeldFree fails, before anything is changed, where another VM uses a volume.
+// checkHeldFree fails, before anything is changed, if another VM uses one of the volumes.
 func (a *vmApply) checkHeldFree(ctx context.Context) error {
 	for _, volid := range a.newHeld() {
 		v, err := lifecycle.LookUpVolume(ctx, a.Client, volid)
@@ -244,7 +245,8 @@ func (a *vmApply) noteHeld(ctx context.Context) error {
 }
 
 // deleteHeldSnapshots deletes the snapshots of a VM that is about to be destroyed, if they include
-// a proxmox_volume. PVE would leave them inside the volume, where they take space and their names.
+// a proxmox_volume. PVE would leave them inside the volume, where they use space and keep their
+// names taken.
 func deleteHeldSnapshots(ctx context.Context, d *guests.Deletion) {
 	volumes := heldVolumes(d.State)
 	if len(volumes) == 0 || settings.IsTrue(d.State.Values["protection"]) {

@@ -14,16 +14,15 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// ImportState finds the VM that is to be imported. The read that follows fills its state.
+// ImportState finds the VM to import. The following Read fills in its state.
 func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	r.Import(ctx, req, resp)
 }
 
-// fillImported fills what a VM is given when it is made, in the first read of one that
-// is imported.
+// fillImported sets the creation-time attributes during the first read of an imported VM.
 func fillImported(state settings.Document, config *guestconfig.Config) {
 	importHeld(state, config.VMID)
-	// 0 stands for the template that PVE does not name.
+	// PVE does not record the template, so 0 means unknown.
 	state.Values["template"] = types.Int64Value(0)
 	if storage := bootStorage(config); storage != "" {
 		state.Values["storage"] = types.StringValue(storage)
@@ -33,7 +32,8 @@ func fillImported(state settings.Document, config *guestconfig.Config) {
 // privateImportedPassword marks a VM that has the cloud-init password it was imported with.
 const privateImportedPassword = "imported_password"
 
-// noteImportedPassword notes in a refresh whether the VM came with a cloud-init password.
+// noteImportedPassword records, during a refresh, whether the VM was imported with a cloud-init
+// password.
 func noteImportedPassword(ctx context.Context, f *guests.Refresh) {
 	switch {
 	case f.Look.Config.Get("cipassword") == "":
@@ -44,8 +44,9 @@ func noteImportedPassword(ctx context.Context, f *guests.Refresh) {
 }
 
 // keepsImportedPassword reports whether the configured password is the first since the import, and
-// so is taken for the one that the VM has. Proxmox VE would hash it with a new salt, which changes
-// cloud-init's instance id: the guest would make new SSH host keys at its next boot.
+// is therefore treated as the one that the VM already has. Proxmox VE would hash it with a new
+// salt, which changes cloud-init's instance ID, so the guest would generate new SSH host keys at
+// its next boot.
 func keepsImportedPassword(ctx context.Context, config settings.Document, applied settings.Applied, private tfbase.PrivateReader, diags *diag.Diagnostics) bool {
 	if settings.IsNull(settings.Fields(config.Values[vmsettings.CloudInitGroup.Name])["password_wo"]) || applied.Has(settings.At(vmsettings.CloudInitGroup.Name).AtName("password_wo")) {
 		return false
@@ -54,7 +55,7 @@ func keepsImportedPassword(ctx context.Context, config settings.Document, applie
 	return imported
 }
 
-// warnOfImportedPassword says that an update does not write the configured password.
+// warnOfImportedPassword warns that an update does not write the configured password.
 func (d *vmDraft) warnOfImportedPassword(ctx context.Context, private tfbase.PrivateReader) {
 	if !d.Creates() && len(d.Replaces) == 0 && keepsImportedPassword(ctx, d.Config, d.Applied, private, d.Diags) {
 		d.Diags.AddAttributeWarning(settings.At(vmsettings.CloudInitGroup.Name).AtName("password_wo"), "The cloud-init password of an imported VM is not written",

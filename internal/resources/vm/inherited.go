@@ -12,7 +12,8 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
-// effectiveName is the attribute that reports cloud_init as the VM has it, configured or not.
+// effectiveName is the attribute that reports the VM's actual cloud_init settings, configured or
+// not.
 const effectiveName = "cloud_init_effective"
 
 var effectiveGroup = vmsettings.CloudInitGroup.Effective()
@@ -25,7 +26,7 @@ func effectiveAttribute() schema.Attribute {
 	}
 }
 
-// planInherited plans what only a VM reports without its being configured.
+// planInherited plans the VM-specific attributes that are reported even if they are not configured.
 func (d *vmDraft) planInherited() {
 	if d.Unfinished() || d.State.Exists() && d.Differs(vmsettings.CloudInitGroup.Name) {
 		d.Plan.SetUnknown(effectiveName)
@@ -35,12 +36,13 @@ func (d *vmDraft) planInherited() {
 	}
 }
 
-// reportEffective fills the attribute of that name.
+// reportEffective sets cloud_init_effective.
 func reportEffective(state settings.Document, config *guestconfig.Config) {
 	state.Values[effectiveName] = (&settings.Reader{Values: guests.Wanted(config), Purpose: settings.Importing}).Object(effectiveGroup, "", nil)
 }
 
-// readInherited refreshes what only a VM reports without its being configured.
+// readInherited refreshes the VM-specific attributes that are reported even if they are not
+// configured.
 func readInherited(f *guests.Refresh, state settings.Document) {
 	reportEffective(state, f.Look.Config)
 	if storage := bootStorage(f.Look.Config); f.Inherited && storage != "" && settings.IsNull(state.Values["storage"]) {
@@ -51,8 +53,8 @@ func readInherited(f *guests.Refresh, state settings.Document) {
 	}
 }
 
-// importedOnly reports whether cloud_init is in the state from an import, and an apply since then
-// did not configure it. It is not computed, so that it would show as removed.
+// importedOnly reports whether cloud_init is in the state because of an import, and a later apply
+// did not configure it. The attribute is not computed, so the plan would show it as removed.
 func importedOnly(state settings.Document) bool {
 	applied, _ := settings.AppliedIn(state)
 	held := settings.Fields(state.Values[vmsettings.CloudInitGroup.Name])
@@ -67,7 +69,7 @@ func importedOnly(state settings.Document) bool {
 	return true
 }
 
-// saveInherited fills what [vmDraft.planInherited] left to be known after apply.
+// saveInherited sets the values that [vmDraft.planInherited] left unknown.
 func (a *vmApply) saveInherited(state settings.Document) {
 	if a.Latest == nil {
 		return

@@ -22,20 +22,18 @@ import (
 // controllerKey is the configuration key of scsi_controller.
 const controllerKey = "scsihw"
 
-// newController is the SCSI controller of a VM without a template. PVE's own default is
-// one of 1998, for which the kernels of many images have no driver; its web interface
-// sets this one, too.
+// newController is the SCSI controller of a VM without a template. PVE's default is a model from
+// 1998, for which the kernels of many images have no driver. PVE's web interface also sets this
+// one.
 const newController = "virtio-scsi-single"
 
-// isClone reports whether a VM is, or is to be, cloned from a template.
+// isClone reports whether a VM is, or will be, cloned from a template.
 func isClone(d settings.Document) bool { return !settings.IsNull(d.Values["template"]) }
 
-// inherits reports whether a VM has, or is to have, settings of what it is made from: a
-// template, or a backup.
+// inherits reports whether a VM inherits settings from a template or a backup.
 func inherits(d settings.Document) bool { return isClone(d) || guests.IsRestored(d) }
 
-// build makes a VM without a template, its disks and all of its configuration in one
-// call.
+// build creates a VM without a template, with its disks and entire configuration, in one call.
 func (a *vmApply) build(ctx context.Context) error {
 	spec, err := a.vmSpec(ctx)
 	if err != nil {
@@ -65,7 +63,7 @@ func (a *vmApply) vmSpec(ctx context.Context) (lifecycle.VMSpec, error) {
 	if values[controllerKey] == "" {
 		values[controllerKey] = newController
 	}
-	if smbios := values[vmsettings.SMBIOSKey]; smbios != "" { // PVE generates a uuid only where nothing of SMBIOS is set.
+	if smbios := values[vmsettings.SMBIOSKey]; smbios != "" { // PVE generates a UUID only if no SMBIOS field is set.
 		if values[vmsettings.SMBIOSKey], err = (settings.Prop{Name: "uuid"}).Put(smbios, codec.NewUID()); err != nil {
 			return lifecycle.VMSpec{}, err
 		}
@@ -76,8 +74,8 @@ func (a *vmApply) vmSpec(ctx context.Context) (lifecycle.VMSpec, error) {
 	}, nil
 }
 
-// forgoUpgrade reports whether a node refused ciupgrade, which it does not know, and has
-// the apply do without it from then on.
+// forgoUpgrade reports whether a node rejected ciupgrade as unknown. If so, the rest of the apply
+// omits it.
 func (a *vmApply) forgoUpgrade(refusal error) bool {
 	if !slices.Contains(apierrors.UnknownParams(refusal), upgradeKey) {
 		return false
@@ -88,8 +86,8 @@ func (a *vmApply) forgoUpgrade(refusal error) bool {
 	return true
 }
 
-// planNew plans a VM that is no clone: it is on a node that is named, and without a backup
-// all that it has is known.
+// planNew plans a VM that is not a clone. Its node must be specified, and unless it is restored
+// from a backup, all its settings are known.
 func (d *vmDraft) planNew() {
 	if isClone(d.Plan) && !guests.IsRestored(d.Plan) {
 		return
@@ -101,7 +99,7 @@ func (d *vmDraft) planNew() {
 	d.Has = kind.Everything(map[string]string{controllerKey: newController})
 }
 
-// checkNew checks what a VM without a template is made of.
+// checkNew checks the configuration of a VM without a template.
 func (d *vmDraft) checkNew(ctx context.Context, c *guests.Checker) {
 	if isLinked(d.Config) {
 		d.Diags.AddAttributeError(settings.At("linked_clone"), "linked_clone needs a template", "Set template, or remove linked_clone.")
@@ -125,10 +123,12 @@ func (d *vmDraft) checkNew(ctx context.Context, c *guests.Checker) {
 	d.checkSystem()
 }
 
-// privateHasSystem tells the second plan of a replacement that the VM was cloned, restored or imported.
+// privateHasSystem signals to the second plan of a replacement that the VM was cloned, restored or
+// imported.
 const privateHasSystem = "has_system"
 
-// trackSystem finds out whether a new VM replaces one that has its system from a template or a backup.
+// trackSystem determines whether a new VM replaces one whose operating system came from a template
+// or a backup.
 func (d *vmDraft) trackSystem(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if d.Creates() {
 		d.replacesSystem, _ = tfbase.GetPrivate[bool](ctx, req.Private, privateHasSystem, d.Diags)
@@ -137,9 +137,9 @@ func (d *vmDraft) trackSystem(ctx context.Context, req resource.ModifyPlanReques
 	}
 }
 
-// checkSystem warns of a VM that has nothing to boot, most often since its template was forgotten. It
-// rejects one that would replace a VM whose template was removed from the configuration. boot_order
-// says that a blank VM is meant.
+// checkSystem warns about a VM that has nothing to boot, usually because template was forgotten. It
+// rejects such a VM if it would replace one whose template was removed from the configuration.
+// Setting boot_order declares that a blank VM is intended.
 func (d *vmDraft) checkSystem() {
 	named := d.Config.List("boot_order")
 	if slices.ContainsFunc(named, guestconfig.NetworkSlots.Has) || len(named) > 0 && !d.replacesSystem {
@@ -162,8 +162,8 @@ func (d *vmDraft) checkSystem() {
 	}
 	const blank = "It has neither a template nor an image, so its disks are blank. Set template, import_from of a disk, or an image in cdrom. "
 	if d.replacesSystem {
-		d.Diags.AddAttributeError(settings.At("template"), "Cannot replace the VM: the new one would have no system to boot",
-			blank+"The VM that it replaces has a system. To replace that with a blank VM, name a network device in boot_order, or destroy it first.")
+		d.Diags.AddAttributeError(settings.At("template"), "Cannot replace the VM: the new one would have no operating system to boot",
+			blank+"The VM that it replaces has an operating system. To replace it with a blank VM, list a network device in boot_order, or destroy it first.")
 		return
 	}
 	d.Diags.AddAttributeWarning(settings.At("template"), "The VM has no system to boot", blank+"If a blank VM is intended, set boot_order.")

@@ -16,31 +16,30 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
-// vmDraft is the plan of a VM being made.
+// vmDraft is a VM's plan under construction.
 type vmDraft struct {
 	*guests.Draft
 	seed seedNote
-	// leavesSeed is set where the VM moves away from its seed.
+	// leavesSeed is set if the VM migrates to a node that cannot access its seed.
 	leavesSeed bool
-	// relocates is set where a new VM is cloned beside its template, and migrated.
+	// relocates is set if a new VM is cloned on its template's node and then migrated.
 	relocates bool
-	// template is the one that a new guest is made from, or what is in its backup; nil where it
-	// is not known.
+	// template is the configuration of a new guest's template or backup, or nil if it is not known.
 	template *guestconfig.Config
 
-	// replacesSystem is set where a new VM replaces one that was cloned, restored or imported.
+	// replacesSystem is set if a new VM replaces one that was cloned, restored or imported.
 	replacesSystem bool
 
 	reinstalls reinstalls
-	// vm is the VM that is reinstalled and reinstallFrom its template, nil for none. sources are
-	// as in [diskSources]; sourcesKnown is set where they depend on no unknown value.
+	// vm is the VM being reinstalled and reinstallFrom its template, or nil. sources is the result
+	// of [diskSources], and sourcesKnown is set if that depends on no unknown value.
 	vm, reinstallFrom *guestconfig.Config
 	sources           map[string]string
 	sourcesKnown      bool
 }
 
-// ModifyPlan decides what the plan holds, and checks everything that can be
-// known before anything is changed. A plan that changes nothing makes no call.
+// ModifyPlan computes the plan, and checks everything that can be checked before a change. A plan
+// without changes makes no API call.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	ctx, begun, cancel := r.BeginPlan(ctx, req, resp)
 	defer cancel()
@@ -67,7 +66,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	d.Save(ctx, resp)
 }
 
-// fill fills the plan.
+// fill computes the planned values.
 func (d *vmDraft) fill(ctx context.Context) {
 	d.PlanPlace()
 	d.planStorage()
@@ -95,7 +94,7 @@ func (d *vmDraft) fill(ctx context.Context) {
 	d.PlanApplied(ctx)
 }
 
-// check asks the cluster what the plan stands on.
+// check verifies the plan's prerequisites against the cluster.
 func (d *vmDraft) check(ctx context.Context, c *guests.Checker) {
 	d.relocates = false
 	stands := d.checkOwnership(ctx, c)
@@ -111,8 +110,8 @@ func (d *vmDraft) check(ctx context.Context, c *guests.Checker) {
 	d.checkNode(ctx, c)
 }
 
-// checkOwnership checks what the VM is made from, or what becomes of the one that there
-// is. It reports whether anything else can be asked.
+// checkOwnership checks the source of a new VM, or the changes to an existing one. It reports
+// whether the remaining checks can run.
 func (d *vmDraft) checkOwnership(ctx context.Context, c *guests.Checker) bool {
 	if d.Creates() {
 		if !c.CheckNew(ctx) {
@@ -139,8 +138,8 @@ func (d *vmDraft) checkOwnership(ctx context.Context, c *guests.Checker) bool {
 	return true
 }
 
-// planTemplate plans the template, which matters only when the guest is made: null is
-// none, and 0 one that nobody knows, of an imported guest.
+// planTemplate plans the template, which matters only at creation. Null means no template, and 0
+// the unknown template of an imported guest.
 func (d *vmDraft) planTemplate() {
 	config, state := d.Config.Values["template"], d.State.Values["template"]
 	switch {
@@ -157,22 +156,22 @@ func (d *vmDraft) planTemplate() {
 	}
 }
 
-// warnUndecided warns of what a VM is made from that may turn out to be something else. The
-// CLI stops an apply whose plan changes on the way.
+// warnUndecided warns that a VM's source is unknown and may turn out to differ. The CLI aborts an
+// apply whose plan changes midway.
 func (d *vmDraft) warnUndecided(at path.Path, ignored string) {
 	d.Diags.AddAttributeWarning(at, "The VM's source is unknown until apply, and may force its replacement",
 		"This plan keeps the VM. If the value turns out to differ from what the VM was created from, the next plan replaces the VM, "+
 			"and other changes to it fail in this apply. To plan the replacement now, use -replace. To keep the VM, set lifecycle { ignore_changes = ["+ignored+"] }.")
 }
 
-// knowsTemplate reports whether a state says what the VM was made from, and that this was no
-// backup: a template that is configured beside one was never used.
+// knowsTemplate reports whether a state records what the VM was created from, and that it was not a
+// backup. A template that is configured together with a backup was never used.
 func knowsTemplate(state settings.Document) bool {
 	return !guests.IsRestored(state) && (!isClone(state) || state.Integer("template") != 0)
 }
 
-// planBootOrder makes a boot order known after apply that an import has filled: PVE
-// appends each new CD-ROM drive to it, and takes out what is removed.
+// planBootOrder marks a boot order that came from an import as unknown when drives change: PVE
+// appends each new CD-ROM drive to it, and drops removed devices.
 func (d *vmDraft) planBootOrder() {
 	imported := settings.IsNull(d.Config.Values["boot_order"]) && !settings.IsNull(d.Plan.Values["boot_order"])
 	if imported && d.Differs("disks", vmsettings.CDROMGroup.Name, "seed") {
@@ -180,7 +179,7 @@ func (d *vmDraft) planBootOrder() {
 	}
 }
 
-// scope names the template.
+// scope returns the privilege scope, which names the template.
 func (d *vmDraft) scope() privileges.Scope {
 	if !settings.IsKnown(d.Plan.Values["template"]) {
 		return privileges.Scope{}
@@ -188,8 +187,8 @@ func (d *vmDraft) scope() privileges.Scope {
 	return privileges.Scope{"template": {strconv.Itoa(d.Plan.Integer("template"))}}
 }
 
-// storage is where a new VM is cloned to, or its volumes are made that name no storage;
-// "" where that is the template's storage, or not known.
+// storage returns the storage that a new VM is cloned to, which is also the default for its new
+// volumes. It returns "" if that is the template's storage or is not known.
 func (d *vmDraft) storage() string {
 	if isUnknown(d.Plan.Values["storage"]) || isLinked(d.Plan) {
 		return ""
@@ -201,8 +200,8 @@ func (d *vmDraft) storage() string {
 	return storage
 }
 
-// storages are the storages that the plan makes volumes on, with the attribute
-// that names each.
+// storages returns the storages that the plan creates volumes on, each with the attribute that
+// specifies it.
 func (d *vmDraft) storages() map[string]path.Path {
 	wanted := map[string]path.Path{}
 	own := d.storage()

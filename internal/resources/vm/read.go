@@ -11,8 +11,8 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
-// Read refreshes the state. A VM that is gone leaves it, once its seed is gone too; one
-// that cannot be read right now stays in it as it was.
+// Read refreshes the state. A deleted VM is removed from the state once its seed is gone too. A VM
+// that cannot be read at the moment keeps its previous state.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	ctx, f, cancel := r.BeginRead(ctx, req, resp)
 	defer cancel()
@@ -43,8 +43,8 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	f.Save(ctx, state)
 }
 
-// shownStatus tells a guest that cloud-init is still working in from one that
-// runs.
+// shownStatus distinguishes a guest in which cloud-init is still working from one that is just
+// running.
 func shownStatus(status string, d settings.Document) string {
 	if status == guests.PowerRunning && !d.Provisioned() && d.Text("wait_for") == vmsettings.WaitCloudInit {
 		return vmsettings.StatusInstalling

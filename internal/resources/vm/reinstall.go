@@ -19,8 +19,9 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// reinstall gives the VM new disks in place, or finishes what an earlier run began. The VM is down
-// only from the swap to its start; everything else that is planned is written in between.
+// reinstall replaces the VM's disks in place, or finishes a reinstall that an earlier run started.
+// The VM is down only from the swap until its start. All other planned changes are written in
+// between.
 func (a *vmApply) reinstall(ctx context.Context) error {
 	if err := a.Prepare(ctx); err != nil {
 		return err
@@ -55,8 +56,8 @@ func (a *vmApply) reinstall(ctx context.Context) error {
 	return nil
 }
 
-// boot starts the VM with its new disks. One that an earlier run has started takes the changes as
-// in any update, and is waited for again.
+// boot starts the VM with its new disks. If an earlier run already started it, boot applies the
+// changes as in any update, and the VM is waited for again.
 func (a *vmApply) boot(ctx context.Context, swap lifecycle.Swap) error {
 	if a.Status() == guests.PowerStopped {
 		return a.StartAfterSwap(ctx, swap)
@@ -66,7 +67,7 @@ func (a *vmApply) boot(ctx context.Context, swap lifecycle.Swap) error {
 	return err
 }
 
-// stage creates the new disks, after it has discarded those of a reinstall that was given up.
+// stage discards the disks of an abandoned reinstall, and then creates the new disks.
 func (a *vmApply) stage(ctx context.Context, config *guestconfig.Config) error {
 	fresh := lifecycle.Swap{Stopped: a.State.Text("status") == string(lifecycle.PowerStopped)}
 	if a.reinstalls.wanted {
@@ -89,8 +90,8 @@ func (a *vmApply) stage(ctx context.Context, config *guestconfig.Config) error {
 	return nil
 }
 
-// newDisks asks for a volume for each disk that the plan replaces, by slot. It is on the old one's
-// storage and in its format, unless those are configured.
+// newDisks returns, by slot, the value that creates a volume for each disk that the plan replaces.
+// Storage and format default to those of the old disk.
 func (a *vmApply) newDisks(ctx context.Context, config *guestconfig.Config) (map[string]string, error) {
 	template, err := reinstallTemplate(ctx, a.Client, a.Config, a.Plan)
 	if err != nil {
@@ -121,9 +122,9 @@ func (a *vmApply) newDisks(ctx context.Context, config *guestconfig.Config) (map
 	return disks, nil
 }
 
-// diskSources has the disks that a reinstall replaces, by slot, each with the volume that it is
-// copied from: its image, or the template's disk. "" is an empty disk. known are the slots that
-// the template or the configuration filled; template is nil for none.
+// diskSources returns the disks that a reinstall replaces, by slot, each with the volume that it is
+// copied from: its image, the template's disk, or "" for an empty disk. known lists the slots that
+// the template or the configuration filled. template may be nil.
 func diskSources(config, plan settings.Document, known []string, vm, template *guestconfig.Config) map[string]string {
 	sources := map[string]string{}
 	for slot, disk := range vm.Disks() {
@@ -141,8 +142,8 @@ func diskSources(config, plan settings.Document, known []string, vm, template *g
 	return sources
 }
 
-// templateDisk is the template's volume for a slot of the VM, "" for none. The boot disk is the
-// template's boot disk, whatever slot that is in.
+// templateDisk returns the template's volume for a slot of the VM, or "". The VM's boot disk maps
+// to the template's boot disk, whatever its slot.
 func templateDisk(vm, template *guestconfig.Config, slot string) string {
 	if template == nil {
 		return ""
@@ -157,8 +158,8 @@ func templateDisk(vm, template *guestconfig.Config, slot string) string {
 	return template.Volumes()[slot]
 }
 
-// reinstallTemplate reads the template that the VM is reinstalled from; nil where it has none, or
-// no longer configures one and has an image instead.
+// reinstallTemplate reads the template that the VM is reinstalled from. It returns nil if the VM
+// has none, or now configures an image instead of a template.
 func reinstallTemplate(ctx context.Context, client *proxmox.Client, config, plan settings.Document) (*guestconfig.Config, error) {
 	if plan.Integer("template") == 0 || settings.IsNull(config.Values["template"]) && len(configuredImages(config)) > 0 {
 		return nil, nil
@@ -166,7 +167,7 @@ func reinstallTemplate(ctx context.Context, client *proxmox.Client, config, plan
 	return readTemplate(ctx, client, plan.Integer("template"))
 }
 
-// configuredImages are the values of import_from, by slot.
+// configuredImages returns the values of import_from, by slot.
 func configuredImages(d settings.Document) map[string]string {
 	images := map[string]string{}
 	for slot, disk := range settings.Entries(d.Values["disks"]) {
