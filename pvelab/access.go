@@ -8,11 +8,11 @@ import (
 	"strings"
 )
 
-// accessState is what the endpoints of access and pools keep in the lab, beside
-// the accessControl that permission checks read.
+// accessState is the state of the access and pool endpoints, other than the accessControl that
+// permission checks read.
 type accessState struct {
 	pools map[string]*pool
-	// secondFactor are the users whose password alone gives half a ticket.
+	// secondFactor is the set of users whose password alone yields only a partial ticket.
 	secondFactor map[string]bool
 }
 
@@ -36,11 +36,11 @@ func (l *Lab) routeAccess() {
 	l.routePools()
 }
 
-// nothing answers null.
+// nothing is a handler that responds with null.
 func nothing(*call) (any, error) { return nil, nil }
 
-// prefixed is what PVE's config locks make of an error inside them: a plain 500
-// whose text tells what failed, an exception's status ahead of its own text.
+// prefixed wraps an error as PVE's config locks do: a plain 500 whose message starts with the
+// operation that failed. An exception's status precedes its own message.
 func prefixed(what string, err error) error {
 	if err == nil {
 		return nil
@@ -48,7 +48,7 @@ func prefixed(what string, err error) error {
 	return fail("%s: %s", what, exceptionText(err))
 }
 
-// exceptionText is an error as Perl writes it into another's text.
+// exceptionText formats an error as Perl does when it interpolates it into another message.
 func exceptionText(err error) string {
 	e := (*apiError)(nil)
 	if !errors.As(err, &e) || e.status == http.StatusInternalServerError {
@@ -104,7 +104,7 @@ func (l *Lab) holds(id, path string, privs []string) bool {
 	return true
 }
 
-// capabilityREs pick the privileges that the web interface shows by section.
+// capabilityREs select the privileges for each section of the web interface.
 var capabilityREs = map[string]*regexp.Regexp{
 	"vms":     regexp.MustCompile(`^(VM\.|Permissions\.Modify)`),
 	"access":  regexp.MustCompile(`^((User|Group)\.|Permissions\.Modify)`),
@@ -115,7 +115,7 @@ var capabilityREs = map[string]*regexp.Regexp{
 	"mapping": regexp.MustCompile(`^(Mapping\.|Permissions\.Modify)`),
 }
 
-// capabilities are a user's privileges by section of the web interface.
+// capabilities returns a user's privileges by section of the web interface.
 func (l *Lab) capabilities(user string) map[string]map[string]int {
 	out := map[string]map[string]int{}
 	for section := range capabilityREs {
@@ -148,8 +148,7 @@ func (l *Lab) addCapability(out map[string]map[string]int, section, priv string)
 	}
 }
 
-// aclPaths are the paths that the access control list names, with those above
-// them.
+// aclPaths returns the paths in the access control list and their ancestors.
 func (l *Lab) aclPaths() []string {
 	set := map[string]bool{"/": true}
 	for _, e := range l.access.acl {

@@ -136,7 +136,7 @@ func privSet(privs []string) map[string]bool {
 	return out
 }
 
-// checkPrivs refuses privileges that the version does not know.
+// checkPrivs rejects privileges that the simulated PVE version does not have.
 func (c *call) checkPrivs() error {
 	for _, p := range c.params.list("privs") {
 		if !c.lab.access.roles["Administrator"].privs[p] {
@@ -182,7 +182,7 @@ func roleDelete(c *call) (any, error) {
 
 func (l *Lab) dropACL(gone func(aclEntry) bool) { l.access.acl = slices.DeleteFunc(l.access.acl, gone) }
 
-// permModify is PVE's right to hand out rights on a path.
+// permModify reports whether the caller may change permissions on a path.
 func (c *call) permModify(path string) bool {
 	privs := []string{"Permissions.Modify"}
 	switch {
@@ -239,7 +239,7 @@ func aclUpdate(c *call) (any, error) {
 	return nothing(c)
 }
 
-// aclEntries are what a change names: every role for every group, user, token.
+// aclEntries returns the entries that a request names: each role for each group, user and token.
 func (c *call) aclEntries(path string) ([]aclEntry, error) {
 	p, a := c.params, c.lab.access
 	propagate := !p.has("propagate") || p.boolean("propagate")
@@ -261,12 +261,12 @@ func (c *call) aclEntries(path string) ([]aclEntry, error) {
 			if a.users[id] == nil {
 				return nil, fail("user '%s' does not exist", id)
 			}
-			if id != rootUser { // PVE keeps no rights of the one who has all.
+			if id != rootUser { // PVE stores no ACL entries for root.
 				out = append(out, aclEntry{path: path, kind: "user", id: id, role: roleID, propagate: propagate})
 			}
 		}
 		for _, id := range p.list("tokens") {
-			last := strings.LastIndex(id, "!") // The id of a user may hold one, too.
+			last := strings.LastIndex(id, "!") // A user ID may also contain "!".
 			if _, _, err := c.lab.tokenOf(id[:last], id[last+1:]); err != nil {
 				return nil, err
 			}
@@ -276,8 +276,8 @@ func (c *call) aclEntries(path string) ([]aclEntry, error) {
 	return out, nil
 }
 
-// mayGrant refuses to hand out more than one holds where the right to hand out
-// comes from an allocation privilege.
+// mayGrant rejects granting more privileges than the caller has, if the caller may grant only by
+// virtue of an Allocate privilege.
 func (c *call) mayGrant(path, roleID string, propagate bool) error {
 	held := c.lab.privileges(c.auth.id(), path)
 	if _, ok := held["Permissions.Modify"]; ok {

@@ -30,13 +30,13 @@ var (
 	csrfRE    = regexp.MustCompile(`^([0-9A-F]{8}):(\S+)$`)
 )
 
-// ticketKey signs tickets and prevention tokens.
+// ticketKey signs tickets and CSRF prevention tokens.
 type ticketKey [32]byte
 
 func newTicketKey() (ticketKey, error) {
 	var k ticketKey
 	if _, err := rand.Read(k[:]); err != nil {
-		return k, fmt.Errorf("the tickets' key: %w", err)
+		return k, fmt.Errorf("generating the ticket key: %w", err)
 	}
 	return k, nil
 }
@@ -47,14 +47,14 @@ func (k ticketKey) sign(text string) string {
 	return base64.StdEncoding.EncodeToString(mac.Sum(nil))
 }
 
-// issueTicket returns a ticket of a user and the token that must come with writes.
+// issueTicket returns a ticket for a user and the CSRF token that writes require.
 func (l *Lab) issueTicket(user string) (ticket, csrf string) {
 	stamp := fmt.Sprintf("%08X", l.clock.Now().Unix())
 	data := "PVE:" + user + ":" + stamp
 	return data + "::" + l.ticketKey.sign(data), stamp + ":" + l.ticketKey.sign("csrf:"+stamp+":"+user)
 }
 
-// ticketUser returns the user of a valid ticket, "" for another.
+// ticketUser returns the user of a ticket, or "" if the ticket is invalid.
 func (l *Lab) ticketUser(ticket string) string {
 	m := ticketRE.FindStringSubmatch(ticket)
 	if m == nil || !l.fresh(m[2]) {
@@ -67,7 +67,7 @@ func (l *Lab) ticketUser(ticket string) string {
 	return m[1]
 }
 
-// fresh reports whether a hexadecimal time stamp lies within a ticket's life.
+// fresh reports whether a hexadecimal timestamp is within the ticket lifetime.
 func (l *Lab) fresh(stamp string) bool {
 	n, err := strconv.ParseInt(stamp, 16, 64)
 	if err != nil {
@@ -96,8 +96,8 @@ var openCalls = map[string]bool{
 	"POST /access/openid/auth-url": true,
 }
 
-// authenticate finds out who asks: a ticket from the cookie or the header, else
-// an API token. Writes by ticket need the prevention token, uploads apart.
+// authenticate identifies the caller by a ticket in the cookie or the header, or else by an API
+// token. Writes with a ticket need the CSRF token, except uploads.
 func (l *Lab) authenticate(req *http.Request, path string, isUpload bool) (principal, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -154,7 +154,7 @@ func splitTokenID(id string) (user, name string, ok bool) {
 	return m[1], m[2], true
 }
 
-// authValue reads "key=value" or "key value" out of a header, as pveproxy does.
+// authValue extracts "key=value" or "key value" from a header, as pveproxy does.
 func authValue(header, key string) string {
 	i := strings.Index(header, key)
 	for ; i >= 0; i = nextIndex(header, key, i) {
@@ -178,7 +178,7 @@ func nextIndex(s, sub string, from int) int {
 	return from + 1 + i
 }
 
-// uploadPath returns the storage of an upload, "" for any other call.
+// uploadPath returns the storage of an upload request, or "" for any other request.
 func uploadPath(method, path string) string {
 	m := uploadRE.FindStringSubmatch(path)
 	if method != http.MethodPost || m == nil {
@@ -187,7 +187,7 @@ func uploadPath(method, path string) string {
 	return m[1]
 }
 
-// mayUpload is checked before the file is read; its refusal has no body.
+// mayUpload checks the upload privilege before the file is read. The error response has no body.
 func (l *Lab) mayUpload(who principal, storage string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -195,7 +195,7 @@ func (l *Lab) mayUpload(who principal, storage string) error {
 	return c.require("/storage/"+storage, "Datastore.AllocateTemplate")
 }
 
-// ExpireTickets makes every ticket handed out so far invalid.
+// ExpireTickets invalidates all tickets issued so far.
 func (f *Faults) ExpireTickets() error {
 	key, err := newTicketKey()
 	f.lab.mu.Lock()

@@ -19,7 +19,7 @@ var realmTypes = map[string]properties{
 	"ad":   {required: words("server1 domain"), optional: slices.Concat(directoryRealm, words("bind_dn base_dn user_attr"))},
 	"openid": {required: words("issuer-url client-id"), optional: words("client-key autocreate username-claim groups-claim" +
 		" groups-autocreate groups-overwrite prompt scopes acr-values audiences default comment query-userinfo" +
-		" password check-connection")}, // The last two are refused, or ignored, in words of their own.
+		" password check-connection")}, // The last two are ignored, or rejected with their own messages.
 }
 
 var (
@@ -47,7 +47,8 @@ var realmKind = &objectKind{
 	shown:         showRealm,
 }
 
-// builtinRealms are there without a file, and again once they were deleted.
+// builtinRealms returns the realms that exist without a config file and reappear after being
+// deleted.
 func builtinRealms() *objectFile {
 	return &objectFile{unwritten: true, order: words("pam pve"), byID: map[string]params{
 		"pam": {"type": "pam", "comment": builtinComments["pam"]}, "pve": {"type": "pve", "comment": builtinComments["pve"]},
@@ -67,17 +68,17 @@ func (l *Lab) routeRealms() {
 	l.handle("DELETE", item, deleteRealm)
 }
 
-// realmType is the type of a realm, "" of one that is not there.
+// realmType returns the type of a realm, or "" if the realm does not exist.
 func (l *Lab) realmType(realm string) string { return l.objectFile(realmFile).byID[realm].str("type") }
 
-// showRealm shows PVE's own comment where a realm of its own has none.
+// showRealm fills in PVE's default comment for a built-in realm that has none.
 func showRealm(_ *call, id string, shown map[string]any) {
 	if builtin := builtinComments[id]; builtin != "" && shown["comment"] == nil {
 		shown["comment"] = builtin
 	}
 }
 
-// listRealm leaves what the login window shows.
+// listRealm keeps only the fields that the login window shows.
 func listRealm(_ *call, _ string, shown map[string]any) {
 	if tfa, ok := shown["tfa"].(string); ok {
 		shown["tfa"] = parsePairs(tfa)["type"]
@@ -87,7 +88,7 @@ func listRealm(_ *call, _ string, shown map[string]any) {
 	})
 }
 
-// checkRealm refuses a realm, or completes it; the default one is so alone.
+// checkRealm validates and normalizes a realm. A new default realm replaces the previous one.
 func checkRealm(c *call, id string, conf params) error {
 	kind := conf.str("type")
 	switch {
@@ -96,7 +97,7 @@ func checkRealm(c *call, id string, conf params) error {
 	case conf.has("check-connection") && kind != "ldap" && kind != "ad":
 		return fail("'check-connection' parameter can only be set for realms of type 'ldap' or 'ad'")
 	case conf.boolean("check-connection"):
-		return fail("Connection refused") // The lab reaches nobody.
+		return fail("Connection refused") // The lab makes no outgoing connections.
 	}
 	for _, name := range realmTypes[kind].required {
 		if !conf.has(name) {
@@ -122,8 +123,8 @@ func checkRealm(c *call, id string, conf params) error {
 	return nil
 }
 
-// syncOptions are the options of a synchronisation as PVE keeps them, two older ones
-// in terms of the one that has replaced them.
+// syncOptions formats sync options as PVE stores them, with the legacy full and purge translated to
+// remove-vanished.
 func syncOptions(options map[string]string) string {
 	var vanished []string
 	if options["full"] == "1" {
@@ -146,7 +147,8 @@ func syncOptions(options map[string]string) string {
 
 var lineRealmLookup = perlLine{"261", "261"}
 
-// changeRealm deletes whatever is named, and lets a value that is set at the same time stay.
+// changeRealm updates a realm. Any option can be deleted; one that is both deleted and set keeps
+// the new value.
 func changeRealm(c *call) error {
 	id, file := c.params.str("realm"), c.lab.objectFile(realmFile)
 	if err := c.unmodified(file.digest()); err != nil {
@@ -170,7 +172,7 @@ func changeRealm(c *call) error {
 	return realmKind.save(c, id, conf)
 }
 
-// deleteRealm leaves the realm's users where they are.
+// deleteRealm deletes a realm but not its users.
 func deleteRealm(c *call) (any, error) {
 	if _, err := realmKind.remove(c); err != nil {
 		return nil, err

@@ -2,16 +2,16 @@ package pvelab
 
 import "net/url"
 
-// SecondFactor gives a user a second factor, or takes it away. The lab does not
-// play the second step: what the first one gives is good for nothing.
+// SecondFactor enables or disables two-factor authentication for a user. The lab does not simulate
+// the second step, so the partial ticket from the first step is unusable.
 func (f *Faults) SecondFactor(user string, wanted bool) {
 	f.lab.mu.Lock()
 	defer f.lab.mu.Unlock()
 	f.lab.secondFactor[user] = wanted
 }
 
-// halfTicket is PVE's answer to the password of a user with a second factor: a
-// ticket that holds the challenge, and no capabilities.
+// halfTicket returns PVE's response to the password of a user with a second factor: a ticket that
+// contains the challenge, and no capabilities.
 func halfTicket(l *Lab, user string) map[string]any {
 	_, csrf := l.issueTicket(user)
 	challenge := "PVE:!tfa!" + url.QueryEscape(`{"totp":true,"recovery":"available"}`)
@@ -20,7 +20,7 @@ func halfTicket(l *Lab, user string) map[string]any {
 	}
 }
 
-// SetPassword gives a user a password. It does nothing for an unknown user.
+// SetPassword sets a user's password. It does nothing for an unknown user.
 func (l *Lab) SetPassword(user, password string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -8,7 +8,7 @@ func (l *Lab) routeTokens() {
 	l.handle("DELETE", "/access/users/{userid}/token/{tokenid}", tokenDelete)
 }
 
-// asAPI shows what user.cfg holds of a token, never its secret.
+// asAPI returns the token's fields from user.cfg, never its secret.
 func (t *token) asAPI() map[string]any {
 	out := map[string]any{"expire": t.expire, "privsep": boolInt(t.privsep)}
 	if t.comment != "" {
@@ -35,7 +35,7 @@ func tokenList(c *call) (any, error) {
 	return u.tokenList(), nil
 }
 
-// token finds the token that a call names.
+// token returns the token that the request names, and its user.
 func (c *call) token() (*user, *token, error) {
 	return c.lab.tokenOf(c.params.str("userid"), c.params.str("tokenid"))
 }
@@ -114,8 +114,8 @@ func (t *token) change(c *call) {
 	}
 }
 
-// sent is the token as PVE answers a change: what was sent is text, what was not
-// is a number.
+// sent returns the token as in PVE's response to a change: values from the request are strings, the
+// others numbers.
 func (t *token) sent(p params) map[string]any {
 	out := t.asAPI()
 	for _, k := range []string{"privsep", "expire"} {
@@ -136,7 +136,7 @@ func tokenDelete(c *call) (any, error) {
 	}
 	name := c.params.str("tokenid")
 	delete(u.tokens, name)
-	// PVE ignores the rights of tokens that are not there when it reads user.cfg.
+	// PVE ignores ACL entries of nonexistent tokens when it reads user.cfg.
 	c.lab.dropACL(func(e aclEntry) bool { return e.kind == "token" && e.id == u.id+"!"+name })
 	return nothing(c)
 }

@@ -15,10 +15,10 @@ func (l *Lab) routeUsers() {
 	l.handle("PUT", "/access/password", passwordChange)
 }
 
-// expired reports whether the account's end has passed; 0 is never.
+// expired reports whether the account has expired. An expire of 0 means never.
 func (u *user) expired(now time.Time) bool { return u.expire != 0 && int64(u.expire) < now.Unix() }
 
-// realmOf is the part of a user id behind its last at sign.
+// realmOf returns the part of a user ID after its last "@".
 func realmOf(id string) string { return id[strings.LastIndex(id, "@")+1:] }
 
 func (l *Lab) userByID(id string) (*user, error) {
@@ -28,7 +28,7 @@ func (l *Lab) userByID(id string) (*user, error) {
 	return nil, fail("no such user ('%s')", id)
 }
 
-// asAPI shows what user.cfg holds of a user; PVE leaves out what is empty.
+// asAPI returns the user's fields from user.cfg. PVE omits empty ones.
 func (u *user) asAPI() map[string]any {
 	out := map[string]any{"enable": boolInt(u.enabled), "expire": u.expire}
 	for k, v := range map[string]string{
@@ -39,7 +39,7 @@ func (u *user) asAPI() map[string]any {
 		}
 	}
 	if u.comment != "" || u.keys != "" {
-		out["email"] = u.email // A field of user.cfg is there where one behind it is.
+		out["email"] = u.email // A field of user.cfg is present whenever a later field is.
 	}
 	return out
 }
@@ -77,8 +77,8 @@ func userList(c *call) (any, error) {
 	return out, nil
 }
 
-// seesUser reports whether a list shows a user: oneself, or by a right on all
-// groups or on one of the user's.
+// seesUser reports whether the caller can see a user in the list. That takes being that user, or a
+// privilege on all groups or on one of the user's groups.
 func (c *call) seesUser(id string) bool {
 	if id == c.auth.id() || c.canAny("/access/groups", "User.Modify", "Sys.Audit") {
 		return true
@@ -105,7 +105,7 @@ func userRead(c *call) (any, error) {
 	return out, nil
 }
 
-// knownUser is a user's id as it is known: some realms do not mind capitals.
+// knownUser returns a user ID as it is stored, since some realms are case-insensitive.
 func (l *Lab) knownUser(id string) string {
 	if l.objectFile(realmFile).byID[realmOf(id)].str("case-sensitive") != "0" {
 		return id
@@ -125,7 +125,7 @@ func userCreate(c *call) (any, error) {
 	}
 	u := &user{id: id, enabled: true, tokens: map[string]*token{}}
 	if c.params.has("password") {
-		// Only a password needs the realm: without one, PVE takes users of any.
+		// The realm must exist only if a password is set. Otherwise PVE accepts any realm.
 		if err := c.lab.storePassword(u, c.params.str("password")); err != nil {
 			return nil, prefixed("create user failed", err)
 		}
@@ -149,7 +149,7 @@ func userUpdate(c *call) (any, error) {
 	return nil, prefixed("update user failed", c.changeUser(u))
 }
 
-// changeUser applies a call's parameters to a user.
+// changeUser applies the request's parameters to a user.
 func (c *call) changeUser(u *user) error {
 	p := c.params
 	for _, g := range p.list("groups") {
@@ -188,7 +188,7 @@ func (l *Lab) leaveGroups(id string) {
 func userDelete(c *call) (any, error) {
 	id := c.params.str("userid")
 	if root := c.lab.access.users[id]; id == rootUser {
-		// PVE makes no exception, and adds root again. Its password is the node's.
+		// PVE deletes root like any user and then adds it again. Its password belongs to the node.
 		c.lab.access.users[id] = &user{id: id, enabled: true, password: root.password, tokens: map[string]*token{}}
 	} else {
 		delete(c.lab.access.users, id)
@@ -200,8 +200,8 @@ func userDelete(c *call) (any, error) {
 	return nothing(c)
 }
 
-// storePassword keeps a password where the user's realm can: for pam among the
-// node's own accounts, of which the lab has but root's.
+// storePassword stores a password if the user's realm supports that. The pam realm uses the node's
+// system accounts, of which the lab has only root.
 func (l *Lab) storePassword(u *user, password string) error {
 	realm := realmOf(u.id)
 	switch kind := l.realmType(realm); {
@@ -216,7 +216,7 @@ func (l *Lab) storePassword(u *user, password string) error {
 	return nil
 }
 
-// passwordChange is for tickets only. Everybody but root proves who asks once more.
+// passwordChange requires a ticket. Every caller except root must confirm their own password.
 func passwordChange(c *call) (any, error) {
 	u, err := c.lab.userByID(c.params.str("userid"))
 	if err != nil {

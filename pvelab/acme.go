@@ -12,12 +12,12 @@ const (
 	acmeAccountsFile = "priv/acme"
 	acmeDirectory    = "https://acme-v02.api.letsencrypt.org/directory"
 	acmeTerms        = "https://letsencrypt.org/documents/LE-SA-v1.5-February-24-2025.pdf"
-	// acmeTime is what an authority takes to answer, or to prove a domain.
+	// acmeTime is how long the certificate authority takes to respond or to validate a domain.
 	acmeTime = 5 * time.Second
 )
 
-// routeACME registers accounts, which are of an authority that the lab makes up, and the
-// plugins that prove domains.
+// routeACME registers the endpoints for ACME accounts, whose certificate authority is simulated,
+// and for challenge plugins.
 func (l *Lab) routeACME() {
 	const root, accounts, account = "/cluster/acme", "/cluster/acme/account", "/cluster/acme/account/{name}"
 	l.handle("GET", root, func(*call) (any, error) {
@@ -52,7 +52,7 @@ func (l *Lab) routeACME() {
 	})
 }
 
-// acmeName is the account that a call is about, and what is known of it.
+// acmeName returns the account name of a request and the account's config, or nil if there is none.
 func (c *call) acmeName() (string, params) {
 	name := orDefault(c.params.str("name"), "default")
 	return name, c.lab.objectFile(acmeAccountsFile).byID[name]
@@ -62,7 +62,8 @@ func noAccount(name string) error {
 	return badParams(map[string]string{"name": "ACME account config file '" + name + "' does not exist."})
 }
 
-// contacts are a call's addresses as an authority keeps them.
+// contacts returns the request's contact addresses as mailto URLs, the form a certificate authority
+// stores.
 func (p params) contacts() []string {
 	out := []string{}
 	for _, address := range p.list("contact") {
@@ -84,7 +85,7 @@ func acmeRegister(c *call) (any, error) {
 	return l.acmeTask(c, "acmeregister", func() { l.objectFile(acmeAccountsFile).set(name, conf) }), nil
 }
 
-// acmeTask asks the authority, and does what follows from its consent.
+// acmeTask starts a task that waits for the certificate authority and then calls done.
 func (l *Lab) acmeTask(c *call, kind string, done func()) string {
 	return l.startTask(c, c.node, kind, "", func(t *task) error {
 		if err := t.sleep(acmeTime); err != nil {
@@ -95,8 +96,8 @@ func (l *Lab) acmeTask(c *call, kind string, done func()) string {
 	})
 }
 
-// ACMEOmitsContacts has the certificate authority return no contacts of an account, as
-// Let's Encrypt does.
+// ACMEOmitsContacts makes the certificate authority omit an account's contacts from its responses,
+// as Let's Encrypt does.
 func (f *Faults) ACMEOmitsContacts() {
 	f.lab.locked(func() { f.lab.acmeOmitsContacts = true })
 }

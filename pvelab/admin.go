@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// admin is the lab's own HTTP endpoint, apart from PVE's API: faults, counters.
-// It listens on the loopback only and asks for its token as a bearer.
+// admin is the lab's control endpoint for faults and counters, separate from the PVE API. It
+// listens on loopback only and requires a bearer token.
 type admin struct {
 	lab      *Lab
 	token    string
@@ -44,10 +44,11 @@ func newAdmin(l *Lab) *admin {
 	return a
 }
 
-// AdminURL is the base of the lab's own endpoint.
+// AdminURL returns the base URL of the admin endpoint, which controls faults and counters over
+// HTTP.
 func (l *Lab) AdminURL() string { return "http://" + l.server.admin.listener.Addr().String() }
 
-// AdminToken is the bearer token of the lab's own endpoint.
+// AdminToken returns the bearer token that the admin endpoint requires.
 func (l *Lab) AdminToken() string { return l.server.admin.token }
 
 func (a *admin) start() error {
@@ -97,10 +98,10 @@ func (a *admin) resetCounters(w http.ResponseWriter, _ *http.Request) {
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// duration reads "1.5s" from JSON.
+// duration is a time.Duration that decodes from a JSON string such as "1.5s".
 type duration time.Duration
 
-// UnmarshalText parses Go's notation.
+// UnmarshalText parses the syntax of [time.ParseDuration].
 func (d *duration) UnmarshalText(text []byte) error {
 	v, err := time.ParseDuration(string(text))
 	*d = duration(v)
@@ -138,11 +139,11 @@ func decodeStrict(r *http.Request, into any) error {
 	return dec.Decode(into)
 }
 
-// numbered runs an action with the number in the path, of a fault or a guest.
+// numbered calls act with the fault ID or VMID in the request path.
 func numbered(w http.ResponseWriter, r *http.Request, act func(id int)) {
 	id, err := strconv.Atoi(r.PathValue("id"))
 	if err != nil {
-		reply(w, nil, fmt.Errorf("number in the path: %w", err))
+		reply(w, nil, fmt.Errorf("invalid ID in the path: %w", err))
 		return
 	}
 	act(id)

@@ -18,35 +18,35 @@ import (
 const (
 	apiPrefix = "/api2/json"
 	jsonType  = "application/json;charset=UTF-8"
-	// statusNoRoute is what pveproxy answers when another node does not.
+	// statusNoRoute is pveproxy's status when another node is unreachable.
 	statusNoRoute = 595
-	// statusTimeout is what it answers when another node takes too long.
+	// statusTimeout is pveproxy's status when a request to another node times out.
 	statusTimeout = 596
-	// maxPost is the largest body that pveproxy reads, uploads apart.
+	// maxPost is the largest body that pveproxy reads, except for uploads.
 	maxPost = 512 * 1024
 	// authDelay is how long a failed authentication takes.
 	authDelay = 3 * time.Second
-	// routeDelay is how long pveproxy tries to reach a node that is gone.
+	// routeDelay is how long pveproxy tries to connect to an unreachable node.
 	routeDelay = 3 * time.Second
 )
 
 var knownMethods = []string{"GET", "POST", "PUT", "DELETE", "HEAD", "OPTIONS"}
 
-// counted is a list whose answer carries "total" beside "data".
+// counted is a list whose response has "total" in addition to "data".
 type counted struct {
 	data  any
 	total int
-	// changes is the network configuration's difference that waits for a reload.
+	// changes is the diff of the network configuration that is pending a reload.
 	changes string
 }
 
-// file is an answer that is no JSON.
+// file is a response that is not JSON.
 type file struct {
 	contentType string
 	body        []byte
 }
 
-// respond does what pveproxy does with a request, up to its answer.
+// respond processes a request as pveproxy does and returns the response.
 func (e *endpoint) respond(req *http.Request) *response {
 	if !slices.Contains(knownMethods, req.Method) {
 		return bare(http.StatusNotImplemented, "method '"+req.Method+"' not available")
@@ -78,8 +78,8 @@ func (e *endpoint) respond(req *http.Request) *response {
 	return e.noted(req, path, plan.after(e.server.ctx, resp))
 }
 
-// otherPath answers what is not the JSON API. The web interface is left out, but for
-// the lab's own page in its place.
+// otherPath responds to paths outside the JSON API. The web interface is not simulated; the lab
+// serves its own page instead.
 func (e *endpoint) otherPath(path string) *response {
 	text := "no such file '" + path + "'"
 	if strings.HasPrefix(path, "/api2/") {
@@ -89,7 +89,7 @@ func (e *endpoint) otherPath(path string) *response {
 	return died(text)
 }
 
-// answer authenticates, reads the body and runs the call.
+// answer authenticates the request, reads its body and runs the call.
 func (e *endpoint) answer(req *http.Request, path string, rt *route, values map[string]string) *response {
 	l := e.knows()
 	upload := uploadPath(req.Method, path)
@@ -111,7 +111,7 @@ func (e *endpoint) answer(req *http.Request, path string, rt *route, values map[
 	return l.run(c, rt, values, raw)
 }
 
-// refused is an authentication that failed: an empty body, late.
+// refused returns the response to a failed authentication, which is delayed and has no body.
 func refused(err error) *response {
 	resp := bare(http.StatusUnauthorized, err.Error())
 	resp.delay = authDelay
@@ -121,8 +121,7 @@ func refused(err error) *response {
 	return resp
 }
 
-// parameters reads the body and the query. A response other than nil ends the
-// request.
+// parameters reads the body and the query. A non-nil response ends the request.
 func (e *endpoint) parameters(req *http.Request, multipart bool) (map[string]any, *upload, *response) {
 	raw := map[string]any{}
 	var file *upload
@@ -168,8 +167,8 @@ func (e *endpoint) readBody(req *http.Request) (map[string]any, *response) {
 	return nil, spoken(http.StatusVariantAlsoNegotiates, text)
 }
 
-// decodeForm reads a form as pveproxy does: "&" and ";" separate, a value ends at
-// a second "=", and a repeated key makes an array.
+// decodeForm parses a form as pveproxy does: both "&" and ";" are separators, a value ends at a
+// second "=", and a repeated key becomes an array.
 func decodeForm(form string) map[string]any {
 	out := map[string]any{}
 	for _, pair := range strings.FieldsFunc(form, func(r rune) bool { return r == '&' || r == ';' }) {
@@ -212,8 +211,8 @@ func (e *endpoint) decodeJSON(body []byte) (map[string]any, *response) {
 	return raw, nil
 }
 
-// malformed is what Perl's JSON parser says of an object without a key, and of
-// what is no JSON at all.
+// malformed returns the error of Perl's JSON parser for an object without a key, or for input that
+// is not JSON at all.
 func malformed(body string) string {
 	if rest, ok := strings.CutPrefix(body, "{"); ok && !strings.HasPrefix(rest, `"`) {
 		rest = strings.TrimSuffix(rest, "}")
@@ -239,7 +238,7 @@ func numbersToText(v any) any {
 	return v
 }
 
-// run takes a call through PVE's order of checks to its handler.
+// run applies PVE's checks to a call, in PVE's order, and then runs its handler.
 func (l *Lab) run(c *call, rt *route, values map[string]string, raw map[string]any) *response {
 	resp := l.runLocked(c, rt, values, raw)
 	for _, f := range c.later {
@@ -300,8 +299,7 @@ func notImplemented(c *call) error {
 	}
 }
 
-// mergePath adds the placeholders' values; a parameter that says otherwise is an
-// error.
+// mergePath adds the path parameters to raw. A conflicting value in raw is an error.
 func mergePath(values map[string]string, raw map[string]any) error {
 	for k, v := range values {
 		if old, ok := raw[k]; ok && old != v {

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// maxUpload is the largest file that the lab takes: it keeps files in memory.
+// maxUpload is the largest file that the lab accepts, since it keeps files in memory.
 const maxUpload = 4 << 30
 
 // upload is the file of a multipart request.
@@ -33,7 +33,7 @@ func (e *endpoint) readUpload(req *http.Request) (map[string]any, *upload, *resp
 		return nil, nil, died("upload 'Content-Type '" + req.Header.Get("Content-Type") + "' not implemented")
 	}
 	if req.ContentLength > maxUpload {
-		return nil, nil, bare(http.StatusRequestEntityTooLarge, "pvelab keeps files in memory, and takes at most 4 GiB")
+		return nil, nil, bare(http.StatusRequestEntityTooLarge, "pvelab keeps files in memory and accepts at most 4 GiB")
 	}
 	body, err := io.ReadAll(io.LimitReader(req.Body, maxUpload))
 	if err != nil {
@@ -56,7 +56,8 @@ func (e *endpoint) readUpload(req *http.Request) (map[string]any, *upload, *resp
 	return p.params, &upload{filename: name, content: withoutNewline(content)}, nil
 }
 
-// perlLine is where PVE's code died, which is part of some texts.
+// perlLine is the line at which PVE's Perl code dies, in newer and older versions. Some error
+// messages include it.
 type perlLine struct{ newer, older string }
 
 var (
@@ -83,8 +84,8 @@ func (l *Lab) perlLine(module string, at perlLine) string {
 	return " at /usr/share/perl5/PVE/" + module + " line " + line + "."
 }
 
-// died is how pveproxy answers when reading a request fails: the text, and no
-// body where it has a carriage return.
+// died returns pveproxy's response when reading a request fails: the error text, or a 400 without a
+// body if its first line contains a carriage return.
 func died(text string) *response {
 	first, _, _ := strings.Cut(text, "\n")
 	if strings.Contains(first, "\r") {
@@ -98,7 +99,7 @@ func withoutNewline(content []byte) []byte {
 	return bytes.Clone(bytes.TrimSuffix(bytes.TrimSuffix(content, []byte("\n")), []byte("\r")))
 }
 
-// headSize is how much of the body the form's fields are looked for in.
+// headSize is how many bytes of the body are searched for form fields.
 const headSize = 64 << 10
 
 func (p *uploadParser) head() []byte { return p.rest[:min(len(p.rest), headSize)] }
@@ -115,7 +116,7 @@ func (p *uploadParser) fields() *response {
 	return nil
 }
 
-// field takes one form field off the front; what comes before it is lost.
+// field consumes one form field and discards everything before it.
 func (p *uploadParser) field(name string) *response {
 	re := regexp.MustCompile(`(?s)^` + p.delim + `.*?Content-Disposition: (.*?); name="` + name + `"(.*?` + p.delim + `)`)
 	m := re.FindSubmatchIndex(p.head())

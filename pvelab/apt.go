@@ -10,7 +10,7 @@ type aptRepository struct {
 	enabled              bool
 }
 
-// aptStandard are the repositories that PVE knows by a handle.
+// aptStandard returns the standard repositories, which PVE identifies by handle.
 func (l *Lab) aptStandard() []map[string]string {
 	const enterprise, download = "https://enterprise.proxmox.com/debian/", "http://download.proxmox.com/debian/"
 	var out []map[string]string
@@ -37,15 +37,15 @@ func (l *Lab) aptStandard() []map[string]string {
 	return out
 }
 
-// initAPT gives a node the repository that the installer leaves it.
+// initAPT gives a node the repository that the installer configures.
 func (n *node) initAPT() {
 	n.repositories = []*aptRepository{{
 		path: aptPath("pve-enterprise"), component: "pve-enterprise", uri: "https://enterprise.proxmox.com/debian/pve", enabled: true,
 	}}
 }
 
-// AddPackageSource gives a node an enabled APT source, as an administrator writes one into a
-// file of /etc/apt/sources.list.d. The API can add the standard ones only.
+// AddPackageSource adds an enabled APT source to a node, as if an administrator had written it to
+// /etc/apt/sources.list.d/<file>.sources. The API can add only the standard repositories.
 func (l *Lab) AddPackageSource(node, file, uri, component string) {
 	l.locked(func() {
 		n := l.nodes[node]
@@ -62,7 +62,7 @@ func (l *Lab) routeAPT() {
 	l.handle("POST", path, aptSwitch)
 }
 
-// aptFiles are a node's repositories by their files, in order.
+// aptFiles returns a node's repositories grouped by file, and the files in order.
 func (n *node) aptFiles() (paths []string, byPath map[string][]*aptRepository) {
 	byPath = map[string][]*aptRepository{}
 	for _, r := range n.repositories {
@@ -112,11 +112,11 @@ func aptRepositories(c *call) (any, error) {
 	return map[string]any{"files": files, "errors": []any{}, "infos": []any{}, "standard-repos": standard, "digest": n.aptDigest()}, nil
 }
 
-// aptRepository is a node's repository for a standard one, nil where it has none.
+// aptRepository returns the node's entry for a standard repository, or nil if it has none.
 func (n *node) aptRepository(standard map[string]string) *aptRepository {
 	var found *aptRepository
 	for _, r := range n.repositories {
-		// Older nodes have the URI without the product. One entry that is on decides.
+		// On older nodes the URI lacks the product. An enabled entry takes precedence.
 		known := r.uri == standard["uri"] || r.uri+"/pve" == standard["uri"]
 		if known && r.component == standard["component"] && (found == nil || !found.enabled && r.enabled) {
 			found = r
@@ -125,7 +125,7 @@ func (n *node) aptRepository(standard map[string]string) *aptRepository {
 	return found
 }
 
-// aptAdd adds a standard repository, or switches it on.
+// aptAdd adds a standard repository, or enables it if it exists.
 func aptAdd(c *call) (any, error) {
 	n, handle := c.lab.nodes[c.node], c.params.str("handle")
 	if err := c.unmodified(n.aptDigest()); err != nil {

@@ -35,7 +35,7 @@ func (l *Lab) routeBackupJobs() {
 	})
 }
 
-// showBackupJob shows property strings as the objects that PVE makes of them.
+// showBackupJob expands property strings into objects, as PVE does.
 func showBackupJob(c *call, _ string, shown map[string]any) {
 	props := c.lab.schema.Methods["POST /cluster/backup"].Parameters.Properties
 	for _, name := range words("fleecing performance prune-backups") {
@@ -45,7 +45,7 @@ func showBackupJob(c *call, _ string, shown map[string]any) {
 	}
 }
 
-// checkBackupJob is what PVE checks of a job and of its caller, and how it fills it up.
+// checkBackupJob validates a job and its caller's privileges, and fills in defaults, as PVE does.
 func checkBackupJob(c *call, _ string, conf params) error {
 	if err := c.mayBackUp(conf); err != nil {
 		return err
@@ -87,7 +87,7 @@ var (
 	notesVariable = regexp.MustCompile(`\{\{([^\s{}]+)\}\}`)
 )
 
-// checkNotesTemplate refuses a template that PVE could not fill.
+// checkNotesTemplate rejects a template that PVE could not expand.
 func checkNotesTemplate(template string) error {
 	if strings.Contains(template, "\n") {
 		return errors.New("contains a line feed")
@@ -109,8 +109,8 @@ func checkNotesTemplate(template string) error {
 	return nil
 }
 
-// jobRetention is what a job keeps of a retention: keep-all=0 is dropped, and where no
-// number is above zero, all is kept.
+// jobRetention normalizes a job's retention: keep-all=0 is dropped, and if no count is above zero,
+// the result is keep-all=1.
 func jobRetention(given string) string {
 	counts := parsePairs(given)
 	delete(counts, "keep-all")
@@ -125,7 +125,7 @@ func jobRetention(given string) string {
 	return strings.Join(kept, ",")
 }
 
-// mayBackUp demands the rights that a job needs beyond those of the schema.
+// mayBackUp checks the privileges that a job needs beyond those in the API schema.
 func (c *call) mayBackUp(conf params) error {
 	if c.auth.id() == rootUser {
 		return nil
@@ -153,7 +153,7 @@ func (c *call) mayBackUp(conf params) error {
 	return c.require("/pool/"+pool, "VM.Backup")
 }
 
-// settleSchedule turns the older way to say when into the newer one.
+// settleSchedule converts the legacy starttime and dow to a schedule.
 func settleSchedule(given, conf params) error {
 	switch {
 	case given.has("starttime") && given.has("schedule"):
@@ -171,7 +171,7 @@ func settleSchedule(given, conf params) error {
 	return nil
 }
 
-// chooseGuests lets one way to choose guests replace another one.
+// chooseGuests makes a new guest selection (vmid, all or pool) replace the previous one.
 func chooseGuests(given, conf params) error {
 	if conf.has("exclude") && !conf.has("pool") {
 		conf["all"] = "1"
@@ -194,10 +194,10 @@ func chooseGuests(given, conf params) error {
 	return inLock(badParams(map[string]string{"vmid": "property is missing"}))
 }
 
-// inLock is what becomes of an exception within one of PVE's file locks: text.
+// inLock flattens an exception to a plain message, as happens inside PVE's file locks.
 func inLock(err error) error { return fail("%s", exceptionText(err)) }
 
-// notBackedUp lists the guests that no backup job is about, whether it is enabled or not.
+// notBackedUp lists the guests that are in no backup job, enabled or not.
 func notBackedUp(c *call) (any, error) {
 	out := []map[string]any{}
 	for _, vmid := range sortedKeys(c.lab.guests) {

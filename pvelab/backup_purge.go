@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// purge takes a destroyed guest out of HA, replication and backup jobs. A backup job of
-// that guest alone is deleted.
+// purge removes a destroyed guest from HA, replication and backup jobs. A backup job with no other
+// guest is deleted.
 func (l *Lab) purge(g *guest, log logger) {
 	log("purging %s %d from related configurations..", g.typeName(), g.vmid)
 	l.unbind(g, log)

@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// customCertificate is one that was uploaded, or ordered by ACME.
+// customCertificate is a certificate that was uploaded or ordered through ACME.
 type customCertificate struct{ chain, key string }
 
 func (l *Lab) routeCertificates() {
@@ -37,7 +37,8 @@ func certificateInfos(c *call) (any, error) {
 	return out, nil
 }
 
-// certificateInfo is what PVE tells of a file's first certificate, which was verified.
+// certificateInfo returns PVE's description of the first certificate in a file. The chain must
+// already be validated.
 func certificateInfo(file, chain string) map[string]any {
 	block, _ := pem.Decode([]byte(chain))
 	cert, err := x509.ParseCertificate(block.Bytes)
@@ -62,7 +63,7 @@ func certificateInfo(file, chain string) map[string]any {
 	}
 }
 
-// distinguished writes a name as OpenSSL once did: /CN=x/O=y.
+// distinguished formats a name in OpenSSL's legacy style: /CN=x/O=y.
 func distinguished(name pkix.Name) string {
 	short := map[string]string{"2.5.4.3": "CN", "2.5.4.6": "C", "2.5.4.7": "L", "2.5.4.8": "ST", "2.5.4.10": "O", "2.5.4.11": "OU"}
 	var b strings.Builder

@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// acmeDomains are the domains that a node orders certificates for, with the plugin that
-// proves each.
+// acmeDomains maps each of a node's ACME domains to the plugin that validates it.
 func (l *Lab) acmeDomains(conf section) (map[string]string, error) {
 	plugins, places := map[string]string{}, map[string]string{}
 	for _, pair := range strings.Split(conf["acme"], ",") {
@@ -37,7 +36,7 @@ func (l *Lab) acmeDomains(conf section) (map[string]string, error) {
 	return plugins, nil
 }
 
-// ordered are the domains and the account of the node that a call names.
+// ordered returns the ACME domains and account of the request's node.
 func (c *call) ordered() (domains []string, account string, err error) {
 	conf := c.ownSettings().config
 	plugins, err := c.lab.acmeDomains(conf)
@@ -57,7 +56,7 @@ func certificateOrder(c *call) (any, error) {
 	return c.order("acmenewcert")
 }
 
-// renewable is how long before its end a certificate is renewed without force.
+// renewable is how long before expiry a certificate can be renewed without force.
 const renewable = 30 * 24 * time.Hour
 
 func certificateRenew(c *call) (any, error) {
@@ -72,7 +71,7 @@ func certificateRenew(c *call) (any, error) {
 	return c.order("acmerenew")
 }
 
-// order has the lab's own authority sign a certificate for the node's domains.
+// order starts a task in which the lab's CA signs a certificate for the node's domains.
 func (c *call) order(kind string) (any, error) {
 	l, n := c.lab, c.lab.nodes[c.node]
 	domains, account, err := c.ordered()

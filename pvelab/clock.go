@@ -6,21 +6,21 @@ import (
 	"time"
 )
 
-// Clock is the lab's time. It shows the wall clock; what [Options].Speed divides is
-// only the waiting, so that time stamps stay comparable with a client's.
+// Clock is the lab's time source. It follows the wall clock: [Options].Speed shortens only waits,
+// so timestamps stay comparable with a client's.
 type Clock struct {
 	speed float64
 	mu    sync.Mutex
 	skew  time.Duration
 	// pinned is what Now returns, unless it is zero.
 	pinned time.Time
-	// thawed is closed when a frozen clock goes on, nil while it goes.
+	// thawed is closed when the clock is thawed. It is nil unless the clock is frozen.
 	thawed chan struct{}
 }
 
 func newClock(speed float64) *Clock { return &Clock{speed: speed} }
 
-// Now is the time that PVE's answers show.
+// Now returns the time that the lab reports in API responses.
 func (c *Clock) Now() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -30,32 +30,33 @@ func (c *Clock) Now() time.Time {
 	return time.Now().Add(c.skew)
 }
 
-// Pin has Now return one time, so that files, snapshots and backups get a known time
-// stamp. Tasks go on, but no guest finishes booting. The zero time unpins the clock.
+// Pin makes Now return a fixed time, so that files, snapshots and backups get a known timestamp.
+// Tasks keep running, but no guest finishes booting. The zero time unpins the clock.
 func (c *Clock) Pin(at time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.pinned = at
 }
 
-// Skew has all answers show a time that is off by so much.
+// Skew offsets the time in all responses from the wall clock by d.
 func (c *Clock) Skew(d time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.skew = d
 }
 
-// scale turns a duration of PVE's into the time the lab takes for it.
+// scale converts a simulated duration to real time.
 func (c *Clock) scale(d time.Duration) time.Duration {
 	return time.Duration(float64(d) / c.speed)
 }
 
-// unscale turns a time of the lab's into the duration of PVE's that it stands for.
+// unscale converts real time to a simulated duration.
 func (c *Clock) unscale(d time.Duration) time.Duration {
 	return time.Duration(float64(d) * c.speed)
 }
 
-// Sleep waits for a duration of PVE's, or until ctx ends, whose error it returns.
+// Sleep waits for the simulated duration d, which is divided by [Options].Speed, and then for as
+// long as the clock is frozen. If ctx is done first, it returns the context's error.
 func (c *Clock) Sleep(ctx context.Context, d time.Duration) error {
 	t := time.NewTimer(c.scale(d))
 	defer t.Stop()
@@ -67,8 +68,8 @@ func (c *Clock) Sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// Freeze keeps whatever waits waiting until Thaw: a task that takes time stays in its
-// middle, and can be looked at there.
+// Freeze blocks all simulated waits until [Clock.Thaw], so that a task can be inspected while it is
+// in progress.
 func (c *Clock) Freeze() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -77,7 +78,7 @@ func (c *Clock) Freeze() {
 	}
 }
 
-// Thaw lets a frozen clock go on.
+// Thaw resumes the waits that [Clock.Freeze] blocked.
 func (c *Clock) Thaw() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -87,7 +88,7 @@ func (c *Clock) Thaw() {
 	}
 }
 
-// going waits for a frozen clock to go on.
+// going blocks while the clock is frozen.
 func (c *Clock) going(ctx context.Context) error {
 	c.mu.Lock()
 	thawed := c.thawed

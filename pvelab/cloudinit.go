@@ -20,8 +20,8 @@ func (l *Lab) routeCloudInit(base string) {
 	l.handle("GET", base+"/dump", cloudInitDump)
 }
 
-// recordImage notes that an option now differs from what the guest's cloud-init
-// image was made with, or does so no longer. A nil value is a deletion.
+// recordImage tracks whether an option differs from the value that the guest's cloud-init image was
+// generated with. A nil value is a deletion.
 func (g *guest) recordImage(key string, value *string) {
 	if !isCloudInitOption[key] && !ipconfigRE.MatchString(key) && key != "name" && !isNet(key) {
 		return
@@ -48,8 +48,7 @@ func (g *guest) recordImage(key string, value *string) {
 
 func (g *guest) imageIsStale() bool { return len(g.imageValues)+len(g.imageAdded) > 0 }
 
-// cloudInitPending shows, per option, what the image was made with and what it
-// would be made with now.
+// cloudInitPending lists each option's value in the current image and its pending value.
 func cloudInitPending(c *call) (any, error) {
 	g, err := c.vm()
 	if err != nil {
@@ -99,8 +98,8 @@ func cloudInitRegenerate(c *call) (any, error) {
 	})
 }
 
-// regenerateImage makes the image anew and puts it into the drive. A guest
-// reads it at its next boot.
+// regenerateImage regenerates the cloud-init image and inserts it into the drive. The guest reads
+// it at its next boot.
 func (l *Lab) regenerateImage(g *guest) error {
 	if g.conf.cloudInitSlot("") == "" {
 		return nil
@@ -108,7 +107,7 @@ func (l *Lab) regenerateImage(g *guest) error {
 	return l.makeImage(g)
 }
 
-// makeImage fails where a snippet that cicustom names is missing.
+// makeImage generates the cloud-init image. It fails if a snippet in cicustom is missing.
 func (l *Lab) makeImage(g *guest) error {
 	for _, volid := range parseProps(strings.TrimSpace(g.conf["cicustom"]), "user") {
 		name, err := l.parseVolume(volid)
@@ -132,8 +131,8 @@ func (l *Lab) makeImage(g *guest) error {
 	return nil
 }
 
-// bootSystem lets the guest's system read what is in its drives. A reset makes no new
-// cloud-init image: the system reads the one that is there.
+// bootSystem boots the guest OS, which reads its drives. A reset does not regenerate the cloud-init
+// image, so the OS reads the existing one.
 func (l *Lab) bootSystem(g *guest) {
 	g.run.booted, g.run.image = l.clock.Now(), nil
 	if g.conf.cloudInitSlot("") != "" {
@@ -213,8 +212,7 @@ func (g *guest) userData(masked bool) string {
 	return b.String()
 }
 
-// configuredNICs are the indices of NICs with an ipconfig, in PVE's order, which is that
-// of their names.
+// configuredNICs returns the indices of the NICs that have an ipconfig, sorted by key as in PVE.
 func (g *guest) configuredNICs() []string {
 	var list []string
 	for _, key := range sortedKeys(g.conf) {
@@ -225,7 +223,7 @@ func (g *guest) configuredNICs() []string {
 	return list
 }
 
-// ipConfig reads an ipconfigN option, which asks DHCP where it names no address.
+// ipConfig parses an ipconfigN option, which defaults to DHCP if it has no address.
 func (o guestConfig) ipConfig(index string) props {
 	p := parseProps(strings.TrimSpace(o["ipconfig"+index]), "ip")
 	if p["ip"] == "" && p["ip6"] == "" {
@@ -338,7 +336,7 @@ func sshKeyLines(encoded string) []string {
 	return slices.DeleteFunc(strings.Split(plain, "\n"), func(line string) bool { return strings.TrimSpace(line) == "" })
 }
 
-// checkSSHKeys refuses what ssh-keygen cannot read as public keys, one a line.
+// checkSSHKeys rejects input that ssh-keygen cannot read as one public key per line.
 func checkSSHKeys(encoded string) error {
 	for _, line := range sshKeyLines(encoded) {
 		fields := strings.Fields(line)
@@ -350,8 +348,8 @@ func checkSSHKeys(encoded string) error {
 	return nil
 }
 
-// isKeyData recognises the base64 of a public key: strings with their lengths
-// before them, of which the first is the type that the line names.
+// isKeyData reports whether field is a base64-encoded public key: a sequence of length-prefixed
+// strings, the first of which is the key type named on the line.
 func isKeyData(field string, line []string) bool {
 	raw, err := base64.StdEncoding.DecodeString(field)
 	if err != nil {

@@ -5,20 +5,20 @@ import (
 	"time"
 )
 
-// cloudInitTime is what cloud-init takes in a guest once that has booted.
+// cloudInitTime is how long cloud-init runs after a guest has booted.
 const cloudInitTime = 4 * time.Second
 
-// cloudInitResult is where cloud-init tells how it ended; /run is empty at boot.
+// cloudInitResult is the file to which cloud-init writes its result. /run is empty at boot.
 const cloudInitResult = "/run/cloud-init/result.json"
 
-// FailCloudInit makes cloud-init in a guest end with an error at each boot from
-// now on; "" lets it succeed again. The guest need not exist yet.
+// FailCloudInit makes cloud-init in a guest fail with the given error text on every boot from now
+// on. An empty text clears the fault. The guest need not exist yet.
 func (f *Faults) FailCloudInit(vmid int, text string) {
 	f.lab.locked(func() { f.lab.cloudInitErrors[vmid] = text })
 }
 
-// result is the content of cloud-init's result in a guest, false while there is
-// none: a guest with neither a cloud-init drive nor a seed never has one.
+// result returns the content of cloud-init's result file in a guest, or false if there is none yet.
+// A guest with neither a cloud-init drive nor a seed never has one.
 func (l *Lab) result(g *guest) (content []byte, ok bool) {
 	if g.run.image == nil && g.run.seed == nil || l.untilUp(g)+cloudInitTime > 0 {
 		return nil, false

@@ -14,23 +14,21 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// guestSeed is what cloud-init in a guest made of the NoCloud seed in its CD-ROM
-// drive when it booted.
+// guestSeed is what cloud-init read at boot from the NoCloud seed in a guest's CD-ROM drive.
 type guestSeed struct {
-	// instance is the seed's instance id, host the name that the guest was
-	// given, "" for none.
+	// instance is the seed's instance ID, and host the hostname it sets, if any.
 	instance, host string
-	// devices are nil where the seed says nothing of the network.
+	// devices is nil if the seed has no network configuration.
 	devices []seedDevice
-	// errors are what cloud-init complains about.
+	// errors are the errors that cloud-init reports.
 	errors []string
 }
 
 // seedLabels are the volume labels that cloud-init looks for.
 var seedLabels = []string{"cidata", "CIDATA"}
 
-// readSeed has cloud-init in a guest read the seed that is in one of its CD-ROM
-// drives; nil where there is none.
+// readSeed reads the seed in one of a guest's CD-ROM drives, as cloud-init does. It returns nil if
+// there is none.
 func (l *Lab) readSeed(g *guest) *guestSeed {
 	for _, slot := range g.conf.drives() {
 		drive := parseDrive(g.conf[slot])
@@ -48,8 +46,8 @@ func (l *Lab) readSeed(g *guest) *guestSeed {
 	return nil
 }
 
-// seedFiles are the files in the root of an image that is labelled as a seed,
-// nil for any other.
+// seedFiles returns the files in the root of an image, or nil if the image is not labeled as a
+// seed.
 func seedFiles(data []byte) map[string]string {
 	image, err := iso9660.OpenImage(bytes.NewReader(data))
 	if err != nil {
@@ -79,8 +77,8 @@ func seedFiles(data []byte) map[string]string {
 	return files
 }
 
-// applySeed does what cloud-init does at boot. Without user data, meta data and
-// an instance id there is no seed for it.
+// applySeed does what cloud-init does at boot. It recognizes a seed only if it has user data,
+// metadata and an instance ID.
 func applySeed(files map[string]string) *guestSeed {
 	s := &guestSeed{}
 	_, hasUser := files["user-data"]
@@ -104,8 +102,7 @@ func applySeed(files map[string]string) *guestSeed {
 	return s
 }
 
-// config applies a cloud-config. One that is not YAML is an error that leaves
-// the rest as it is.
+// config applies a cloud-config. Invalid YAML is recorded as an error and changes nothing else.
 func (s *guestSeed) config(what, content string) {
 	content = strings.TrimSpace(content)
 	if content == "" || strings.HasPrefix(content, "#!") {
@@ -186,15 +183,15 @@ func (s *guestSeed) network(content string) {
 	}
 }
 
-// seedDevice gives addresses, in CIDR notation or "dhcp", to the NICs that match all that
-// it names. Name and driver are shell patterns.
+// seedDevice assigns addresses, in CIDR notation or "dhcp", to the NICs that match all of its
+// criteria. Name and driver are shell patterns.
 type seedDevice struct {
 	mac, name, driver string
 	addresses         []string
 }
 
-// matches reports whether it is about the VM's netN. The lab does not know how a guest names
-// that, so each of the usual names will do.
+// matches reports whether d applies to the VM's netN. The lab does not know the interface's name in
+// the guest, so any of the usual names matches.
 func (d seedDevice) matches(n int, dev nic) bool {
 	fits := func(pattern string, names ...string) bool {
 		return pattern == "" || slices.ContainsFunc(names, func(name string) bool {
@@ -207,7 +204,7 @@ func (d seedDevice) matches(n int, dev nic) bool {
 		fits(d.name, indexed("eth", n), indexed("ens", firstSlot+n), indexed("enp0s", firstSlot+n), indexed("enp6s", firstSlot+n))
 }
 
-// of are the addresses that the VM's netN has by the seed.
+// of returns the addresses that the seed assigns to the VM's netN.
 func (s *guestSeed) of(n int, dev nic) []netip.Prefix {
 	if s.devices == nil {
 		return []netip.Prefix{leasedAddress(dev)}
@@ -230,11 +227,11 @@ func (s *guestSeed) of(n int, dev nic) []netip.Prefix {
 	return list
 }
 
-// bootSeed lets cloud-init in a guest that boots read its seed. The result is in
-// the files where cloud-init leaves it, for the agent to read.
+// bootSeed runs cloud-init on the seed of a booting guest, and writes cloud-init's result files for
+// the agent to read.
 func (l *Lab) bootSeed(g *guest) {
 	if g.run.image != nil {
-		return // PVE's own cloud-init drive is the seed then.
+		return // PVE's own cloud-init drive takes precedence.
 	}
 	seed := l.readSeed(g)
 	g.run.seed = seed

@@ -7,15 +7,15 @@ import (
 	"time"
 )
 
-// clusterState is what the endpoints of cluster and nodes keep in the lab.
+// clusterState is the state of the cluster and node endpoints.
 type clusterState struct {
 	nodes map[string]*node
 	// clusterName is "" on a standalone node.
 	clusterName string
-	// options are datacenter.cfg.
+	// options is the content of datacenter.cfg.
 	options map[string]string
-	// status is what was last broadcast; statdHangs keeps it as it is. statdAt is
-	// pvestatd's last round.
+	// status is the last broadcast, which is not updated while statdHangs is set. statdAt is the
+	// time of pvestatd's last round.
 	status                   map[string]broadcast
 	statdHangs, statdDelayed bool
 	statdAt                  time.Time
@@ -82,7 +82,8 @@ func clusterStatus(c *call) (any, error) {
 	return out, nil
 }
 
-// minNextID and maxNextID bound the ids that are offered, unless the cluster's options do.
+// minNextID and maxNextID are the default range of /cluster/nextid. The next-id option overrides
+// them.
 const minNextID, maxNextID = 100, 1000 * 1000
 
 func nextID(c *call) (any, error) {
@@ -111,7 +112,7 @@ func bound(limits map[string]string, key string, otherwise int) int {
 	return otherwise
 }
 
-// parsePairs reads a property string without a default key.
+// parsePairs parses a property string without a default key.
 func parsePairs(s string) map[string]string {
 	out := map[string]string{}
 	for _, pair := range splitList(s) {

@@ -7,11 +7,11 @@ import (
 	"terraform-provider-proxmox/pvelab/internal/apischema"
 )
 
-// defaultMACPrefix is that of the makers of PVE; it is never kept.
+// defaultMACPrefix is Proxmox's own prefix. PVE never stores it.
 const defaultMACPrefix = "BC:24:11"
 
-// textOptions are shown as they were sent, whatever their type. Other numbers are
-// texts, too.
+// textOptions are returned as they were sent, regardless of their type. Other numbers are returned
+// as strings too.
 var textOptions = words("bwlimit location max_workers")
 
 func optionsRead(c *call) (any, error) {
@@ -32,7 +32,7 @@ func optionsRead(c *call) (any, error) {
 	return out, nil
 }
 
-// showOption shows a property string as an object, tags as a list.
+// showOption formats an option for a response: a property string as an object, tags as a list.
 func (l *Lab) showOption(name string, p *apischema.Property, value string) any {
 	switch {
 	case name == "description":
@@ -57,11 +57,11 @@ func sortedTags(value string) []string {
 	return tags
 }
 
-// asObject is a property string as the object that PVE makes of it. Booleans become
-// numbers in it, numbers stay texts.
+// asObject expands a property string into an object, as PVE does. Booleans become numbers, and
+// numbers stay strings.
 func (l *Lab) asObject(p *apischema.Property, value string) map[string]any {
 	keys := p.Format.Properties()
-	pairs, _ := apischema.ParsePropertyString(keys, value, "", l.release.dialect()) // It was verified.
+	pairs, _ := apischema.ParsePropertyString(keys, value, "", l.release.dialect()) // Already validated.
 	out := map[string]any{}
 	for name, value := range pairs {
 		out[name] = value
@@ -72,9 +72,9 @@ func (l *Lab) asObject(p *apischema.Property, value string) map[string]any {
 	return out
 }
 
-// allowedTags are the tags that the caller may give, as far as they can be listed:
-// those that users may give, those of the guests in sight, and, to who may change the
-// cluster's options, those registered.
+// allowedTags returns the tags that the caller may assign, as far as they can be enumerated: the
+// user allow list, the tags of visible guests and, for a caller who may change the cluster options,
+// the registered tags.
 func (c *call) allowedTags() []string {
 	options, access, set := c.lab.clusterState.options, c.lab.tagAccess(), map[string]bool{}
 	privileged, allow := c.can("/", "Sys.Modify"), orDefault(access["user-allow"], "free")
@@ -98,7 +98,7 @@ func (c *call) allowedTags() []string {
 	return append([]string{}, sortedKeys(set)...)
 }
 
-// tagAccess says which tags users may give.
+// tagAccess returns the user-tag-access option, which controls the tags that users may assign.
 func (l *Lab) tagAccess() map[string]string {
 	access := map[string]string{}
 	for _, pair := range strings.Split(l.clusterState.options["user-tag-access"], ",") {
@@ -119,7 +119,7 @@ func optionsUpdate(c *call) (any, error) {
 		return nil, fail("lower (%d) <= upper (%d) boundary rule broken", lower, upper)
 	}
 	next.modernise()
-	description := next["description"] // It is percent-encoded, unlike the rest.
+	description := next["description"] // Unlike the other options, it is percent-encoded.
 	delete(next, "description")
 	rawTexts.settle(next, []map[string]string{next})
 	if description != "" && description != "0" {
@@ -129,8 +129,7 @@ func optionsUpdate(c *call) (any, error) {
 	return nothing(c)
 }
 
-// modernise writes older options in terms of those that have replaced them, and leaves
-// out what says nothing.
+// modernise converts legacy options to their replacements and drops those that have no effect.
 func (s section) modernise() {
 	if old, given := s["migration_unsecure"]; given && s["migration"] == "" {
 		s["migration"] = "type=" + map[string]string{"1": "insecure", "0": "secure"}[old]

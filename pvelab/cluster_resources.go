@@ -8,34 +8,33 @@ import (
 )
 
 const (
-	// broadcastEvery is how often pvestatd tells the cluster how things are.
+	// broadcastEvery is how often pvestatd broadcasts status to the cluster.
 	broadcastEvery = 10 * time.Second
-	// broadcastLife is how long the cluster remembers what it was told.
+	// broadcastLife is how long the cluster keeps a broadcast.
 	broadcastLife = 5 * time.Minute
-	// shortestRound is the real time between two broadcasts at least, however fast
-	// the lab goes: one looks at every guest while everybody waits.
+	// shortestRound is the minimum real time between broadcasts at any speed, because a round
+	// visits every guest while it blocks all requests.
 	shortestRound = 100 * time.Millisecond
 )
 
-// broadcast is what pvestatd last told of a guest, node or storage. Its key is
-// the id in /cluster/resources.
+// broadcast is the status that pvestatd last reported for a guest, node or storage. It is keyed by
+// the ID in /cluster/resources.
 type broadcast struct {
 	at     time.Time
 	values map[string]any
 }
 
-// statd broadcasts until ctx ends; the first round is done when it starts.
-// Everything that /cluster/resources, /nodes and /pools show of a status is as
-// old as the last broadcast.
+// statd broadcasts periodically until ctx is done. The first round has already run when it starts.
+// Any status in /cluster/resources, /nodes and /pools is as old as the last broadcast.
 func (l *Lab) statd(ctx context.Context) {
 	for l.clock.Sleep(ctx, max(broadcastEvery, l.clock.unscale(shortestRound))) == nil {
 		l.locked(l.statdRound)
 	}
 }
 
-// DelayStatd has pvestatd tell the cluster how things are, and holds its next round back until
-// it is called with false. Meanwhile /cluster/resources shows a new guest without a name, or as
-// the guest that had its id before. A real node does so for ten seconds.
+// DelayStatd runs one pvestatd broadcast and then suspends further rounds until it is called with
+// false. Meanwhile /cluster/resources shows a new guest without a name, or as the previous guest
+// with that VMID. A real node does this for ten seconds.
 func (f *Faults) DelayStatd(delayed bool) {
 	f.lab.locked(func() {
 		f.lab.broadcastAll()
@@ -43,7 +42,7 @@ func (f *Faults) DelayStatd(delayed bool) {
 	})
 }
 
-// statdRound broadcasts unless pvestatd hangs, and then what was told grows old.
+// statdRound broadcasts the current status. If pvestatd hangs, the last broadcast ages instead.
 func (l *Lab) statdRound() {
 	if l.statdDelayed {
 		return
@@ -59,7 +58,7 @@ func (l *Lab) statdRound() {
 	}
 }
 
-// broadcastAll does what the pvestatd of every node that is online does.
+// broadcastAll runs one pvestatd round for every online node.
 func (l *Lab) broadcastAll() {
 	now := l.clock.Now()
 	maps.DeleteFunc(l.status, func(_ string, b broadcast) bool { return l.tooOld(b) })
@@ -81,13 +80,13 @@ func (l *Lab) broadcastAll() {
 	}
 }
 
-// tooOld counts up to pvestatd's last round, not to now: a machine that is too busy
-// for the next one in time is no reason to forget a node that is online.
+// tooOld reports whether a broadcast has expired. Its age is measured up to pvestatd's last round,
+// not to now, so that a late round on a busy machine does not expire the status of an online node.
 func (l *Lab) tooOld(b broadcast) bool {
 	return l.clock.scale(broadcastLife) < l.statdAt.Sub(b.at)
 }
 
-// heard is what was last told of an id, nil when nothing was.
+// heard returns the last broadcast values for an ID, or nil if there are none or they have expired.
 func (l *Lab) heard(id string) map[string]any {
 	b, ok := l.status[id]
 	if !ok || l.tooOld(b) {
@@ -98,7 +97,7 @@ func (l *Lab) heard(id string) map[string]any {
 
 func (g *guest) resourceID() string { return fmt.Sprintf("%s/%d", g.kind, g.vmid) }
 
-// guestFigures are a guest's values in a broadcast.
+// guestFigures returns a guest's values for a broadcast.
 func (l *Lab) guestFigures(g *guest) map[string]any {
 	s := l.guestStatus(g)
 	out := map[string]any{
@@ -116,8 +115,8 @@ func (l *Lab) guestFigures(g *guest) map[string]any {
 	return out
 }
 
-// guestResource is a guest as lists of resources show it: unknown, and without
-// a name, until its node has told of it.
+// guestResource returns a guest's entry in resource lists. It has status unknown and no name until
+// its node has broadcast it.
 func (l *Lab) guestResource(g *guest) map[string]any {
 	out := map[string]any{
 		"id": g.resourceID(), "vmid": g.vmid, "node": g.node, "type": g.kind, "status": "unknown",
@@ -126,7 +125,7 @@ func (l *Lab) guestResource(g *guest) map[string]any {
 	return out
 }
 
-// storageResource is a storage as lists of resources show it.
+// storageResource returns a storage's entry in resource lists.
 func (l *Lab) storageResource(s *storage, node string) map[string]any {
 	id := "storage/" + node + "/" + s.id
 	out := map[string]any{
@@ -140,8 +139,7 @@ func (l *Lab) storageResource(s *storage, node string) map[string]any {
 	return out
 }
 
-// nodeResource is a node as lists show it. Without Sys.Audit on it there are no
-// figures.
+// nodeResource returns a node's entry in lists. Its metrics require Sys.Audit on the node.
 func (l *Lab) nodeResource(n *node, audit bool) map[string]any {
 	id := "node/" + n.name
 	out := map[string]any{"id": id, "node": n.name, "type": "node", "status": "unknown"}
@@ -236,8 +234,8 @@ func asInt(v any) int64 {
 	}
 }
 
-// listedGuest adds what lists read from the configuration itself: lock, tags
-// and pool are never late.
+// listedGuest adds the fields that lists read from the configuration itself, so lock, tags and pool
+// are never stale.
 func (c *call) listedGuest(g *guest) map[string]any {
 	out := c.lab.guestResource(g)
 	for _, k := range []string{"lock", "tags"} {
@@ -267,7 +265,7 @@ func (c *call) storageResources() []map[string]any {
 	return out
 }
 
-// zoneResources are the zone of plain bridges on every node, and those of SDN.
+// zoneResources returns, for each node, the localnetwork zone of plain bridges and the SDN zones.
 func (c *call) zoneResources() []map[string]any {
 	var out []map[string]any
 	zones := c.lab.runningSDN(zonesFile)

@@ -5,29 +5,29 @@ import (
 	"sync"
 )
 
-// Counters count what was asked of the lab, all nodes together.
+// Counters counts the requests, connections and traffic of all of the lab's nodes.
 type Counters struct {
 	mu    sync.Mutex
 	count Count
 }
 
-// Count is a state of the counters.
+// Count is a snapshot of [Counters].
 type Count struct {
-	// Requests by "METHOD /path/{template}" as the schema writes it; what the lab
-	// does not serve counts as "METHOD ?".
+	// Requests counts requests by "METHOD /path/{template}", as written in the API schema. Routes
+	// that the lab does not serve are counted as "METHOD ?".
 	Requests map[string]int `json:"requests"`
 	// Total is the number of requests.
 	Total int `json:"total"`
 	// Connections is the number of TCP connections accepted.
 	Connections int `json:"connections"`
-	// BytesIn and BytesOut count what went over the wire, TLS included.
+	// BytesIn and BytesOut count the bytes on the wire, including TLS overhead.
 	BytesIn  int64 `json:"bytes_in"`
 	BytesOut int64 `json:"bytes_out"`
 }
 
 func newCounters() *Counters { return &Counters{count: Count{Requests: map[string]int{}}} }
 
-// Snapshot returns the counters' state.
+// Snapshot returns a copy of the current counts.
 func (c *Counters) Snapshot() Count {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -43,7 +43,7 @@ func (c *Counters) Reset() {
 	c.count = Count{Requests: map[string]int{}}
 }
 
-// Sub returns what was counted since an earlier state.
+// Sub returns the difference between c and an earlier snapshot.
 func (c Count) Sub(earlier Count) Count {
 	out := Count{
 		Requests: map[string]int{}, Total: c.Total - earlier.Total,

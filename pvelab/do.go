@@ -11,8 +11,8 @@ import (
 	"strings"
 )
 
-// Client returns an HTTP client that trusts the lab's certificates. It asks with the
-// token "full" where a request has no Authorization of its own.
+// Client returns an HTTP client that trusts the lab's certificates. Requests without an
+// Authorization header are sent with the token "full".
 func (l *Lab) Client() *http.Client {
 	roots := x509.NewCertPool()
 	roots.AddCert(l.server.ca.cert)
@@ -21,7 +21,7 @@ func (l *Lab) Client() *http.Client {
 	return &http.Client{Transport: authorized{transport, "PVEAPIToken=" + id + "=" + secret}}
 }
 
-// authorized adds credentials to requests without any.
+// authorized is a transport that adds credentials to requests that have none.
 type authorized struct {
 	*http.Transport
 
@@ -37,15 +37,14 @@ func (a authorized) RoundTrip(req *http.Request) (*http.Response, error) {
 	return a.Transport.RoundTrip(req)
 }
 
-// Do makes a call of PVE's API as root@pam, without a connection. So a test furnishes
-// the lab with guests, storages, pools or users, by the parameters that PVE documents.
-// The path is the one below /api2/json.
+// Do calls the PVE API in-process as root@pam. Tests use it to set up guests, storages, pools or
+// users with the parameters that PVE documents. The path is relative to /api2/json.
 //
-// A task that the call begins takes no time, and has ended when Do returns. The call is
-// not counted, and faults of calls spare it.
+// A task started by the call takes no time and has finished when Do returns. The call is not
+// counted, and faults added with [Faults.Add] do not apply to it.
 //
-// Do returns the answer's data as encoding/json decodes it. What PVE refuses and what a
-// task fails with are errors.
+// Do returns the response's data as decoded by encoding/json. It returns an error if the API
+// rejects the call or the task fails.
 func (l *Lab) Do(method, path string, params map[string]string) (any, error) {
 	rt, values := l.router.find(method, path)
 	raw := map[string]any{}
@@ -76,8 +75,7 @@ func (l *Lab) Do(method, path string, params map[string]string) (any, error) {
 	return body.Data, nil
 }
 
-// ended waits for the task that a call's data names, if it does, and returns what it
-// failed with.
+// ended waits for the task if data is a UPID, and returns the task's error.
 func (l *Lab) ended(data any) error {
 	upid, _ := data.(string)
 	fields := upidRE.FindStringSubmatch(upid)

@@ -8,17 +8,17 @@ import (
 	"time"
 )
 
-// apiError is an error as PVE's REST layer answers it: the text goes into the
-// reason phrase and, with a newline, into the body's message.
+// apiError is an error as PVE's REST layer returns it: the text is the reason phrase and, with a
+// newline, the message in the body.
 type apiError struct {
 	status int
 	text   string
 	params map[string]string
 	// bare errors come from PVE's HTTP server itself and have an empty body.
 	bare bool
-	// oneLine texts end without the newline that die adds.
+	// oneLine omits the trailing newline that die adds.
 	oneLine bool
-	// delay is waited before the answer, in PVE's time.
+	// delay is the simulated time to wait before responding.
 	delay time.Duration
 }
 
@@ -34,15 +34,15 @@ func (e *apiError) Error() string {
 	return b.String()
 }
 
-// fail is PVE's plain die: status 500 with the text.
+// fail returns the equivalent of a plain die in PVE: status 500 with the text.
 func fail(format string, a ...any) error {
 	return &apiError{status: http.StatusInternalServerError, text: fmt.Sprintf(format, a...)}
 }
 
-// httpError is an exception raised with a status of its own.
+// httpError returns an exception with a specific status.
 func httpError(status int, text string) error { return &apiError{status: status, text: text} }
 
-// badParams is a failed parameter verification, one text per parameter.
+// badParams returns a parameter verification error with one message per parameter.
 func badParams(errors map[string]string) error {
 	return &apiError{
 		status: http.StatusBadRequest,
@@ -51,12 +51,12 @@ func badParams(errors map[string]string) error {
 	}
 }
 
-// denied is a failed permission check. Several privileges read as alternatives.
+// denied returns a permission error. Multiple privileges are alternatives.
 func denied(path string, privs ...string) error {
 	return deniedText(fmt.Sprintf("%s, %s", path, strings.Join(privs, "|")))
 }
 
-// deniedText is a failed permission check with PVE's detail, or without one.
+// deniedText returns a permission error with an optional detail.
 func deniedText(detail string) error {
 	text := "Permission check failed"
 	if detail != "" {

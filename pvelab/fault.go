@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Faults make the lab misbehave on demand.
+// Faults injects failures into a lab's requests, tasks, nodes, storages and guests.
 type Faults struct {
 	lab *Lab
 
@@ -24,48 +24,50 @@ type Faults struct {
 	crowds map[string]*crowd
 }
 
-// Drop tells when the connection of a call is cut.
+// Drop specifies when a [Fault] closes a request's connection.
 type Drop string
 
 const (
-	// DropNone leaves the connection alone.
+	// DropNone keeps the connection open.
 	DropNone Drop = ""
-	// DropBefore cuts it before the call had any effect.
+	// DropBefore closes the connection before the request takes effect.
 	DropBefore Drop = "before"
-	// DropAfter cuts it when the call has done its work.
+	// DropAfter closes the connection after the request has taken effect, without a response.
 	DropAfter Drop = "after"
-	// DropBody cuts it in the middle of the answer's body.
+	// DropBody closes the connection partway through the response body.
 	DropBody Drop = "body"
 )
 
-// Fault is what shall happen to some calls.
+// Fault describes a failure to inject into matching requests. Activate it with [Faults.Add].
 type Fault struct {
-	// Method is an HTTP method; empty matches all.
+	// Method is the HTTP method to match. Empty matches all methods.
 	Method string `json:"method,omitempty"`
-	// Path is a regular expression, matched against the path below /api2/json.
+	// Path is a regular expression that must match the whole path after /api2/json.
 	Path string `json:"path"`
-	// Agent is a regular expression for what the client calls itself (User-Agent);
-	// empty matches all. So others may be spared.
+	// Agent is an unanchored regular expression for the User-Agent header, which limits the fault
+	// to some clients. Empty matches all clients.
 	Agent string `json:"agent,omitempty"`
-	// Skip lets so many matching calls go by first.
+	// Skip is the number of matching requests to let through first.
 	Skip int `json:"skip,omitempty"`
-	// Times is how often it happens: 0 means once, a negative number always.
+	// Times is how many times the fault fires. Zero means once, and a negative number means no
+	// limit.
 	Times int `json:"times,omitempty"`
-	// Delay is waited before the answer, divided by the lab's speed.
+	// Delay is how long to wait before handling the request. It is divided by [Options].Speed.
 	Delay time.Duration `json:"delay,omitempty"`
-	// Drop cuts the connection.
+	// Drop specifies whether and when the connection is closed.
 	Drop Drop `json:"drop,omitempty"`
-	// Status and Text are answered instead; the call has no effect, except with
-	// After. Status 0 leaves the answer as it is.
+	// Status and Text replace the response, unless Status is 0. The request then has no effect,
+	// unless After is set.
 	Status int    `json:"status,omitempty"`
 	Text   string `json:"text,omitempty"`
 	After  bool   `json:"after,omitempty"`
-	// Hold keeps the answer back, when the call has done its work, until Release
-	// or Remove.
+	// Hold withholds the response, after the request has taken effect, until [Faults.Release] or
+	// [Faults.Remove] is called.
 	Hold bool `json:"hold,omitempty"`
 }
 
-// LockTimeout is the answer to a call that could not take a guest's lock.
+// LockTimeout returns a fault that fails a request with PVE's error for a timeout on a VM's lock
+// file.
 func LockTimeout(method, path string, vmid int) Fault {
 	return Fault{Method: method, Path: path, Status: http.StatusInternalServerError, Text: lockText(vmid)}
 }
@@ -74,7 +76,7 @@ func lockText(vmid int) string {
 	return fmt.Sprintf("can't lock file '/var/lock/qemu-server/lock-%d.conf' - got timeout", vmid)
 }
 
-// quota counts down what a fault lets by and how often it happens.
+// quota tracks how many matches a fault still skips and how often it fires.
 type quota struct{ skip, times, hits int }
 
 func newQuota(skip, times int) quota {
@@ -84,7 +86,7 @@ func newQuota(skip, times int) quota {
 	return quota{skip: skip, times: times}
 }
 
-// take reports whether it happens this time.
+// take counts a match and reports whether the fault fires.
 func (q *quota) take() bool {
 	if q.skip > 0 {
 		q.skip--
@@ -113,8 +115,8 @@ func newFaults(l *Lab) *Faults {
 	return &Faults{lab: l, full: map[string]bool{}, away: map[string]bool{}, crowds: map[string]*crowd{}}
 }
 
-// Add asks for a fault and returns its number. It fails on a path or an agent that
-// is no regular expression.
+// Add activates a request fault and returns its ID. It fails if Path or Agent is not a valid
+// regular expression.
 func (f *Faults) Add(fault Fault) (int, error) {
 	re, err := regexp.Compile("^(?:" + fault.Path + ")$")
 	if err != nil {
@@ -131,7 +133,8 @@ func (f *Faults) Add(fault Fault) (int, error) {
 	return f.next, nil
 }
 
-// Hits is how often a fault has happened.
+// Hits returns how many times a fault has fired, or 0 if the ID is unknown or the fault was
+// removed.
 func (f *Faults) Hits(id int) int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -148,7 +151,7 @@ func (f *Faults) Hits(id int) int {
 	return 0
 }
 
-// Remove withdraws a fault; what it holds goes on.
+// Remove removes a fault and releases any responses or tasks that it holds.
 func (f *Faults) Remove(id int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -166,8 +169,8 @@ func (f *Faults) Remove(id int) {
 	})
 }
 
-// Clear withdraws all faults and lets go on what they hold. Nodes that are offline,
-// storages that are full or away and skewed clocks stay so.
+// Clear removes all request and task faults and releases any responses or tasks that they hold. It
+// does not reset offline nodes, full or unreachable storages, or clock skew.
 func (f *Faults) Clear() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -190,7 +193,7 @@ func without[T any](all []T, gone func(T) bool) []T {
 	return out
 }
 
-// match finds the first fault for a call; nil for none.
+// match returns the first fault that fires for a request, or nil.
 func (f *Faults) match(method, path, agent string) *callFault {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -205,7 +208,7 @@ func (f *Faults) match(method, path, agent string) *callFault {
 	return nil
 }
 
-// before returns the answer of a call that shall have no effect, else nil.
+// before returns the response to a request that must not take effect, or nil to let it run.
 func (c *callFault) before(ctx context.Context, clk *Clock) *response {
 	if c == nil {
 		return nil
@@ -222,7 +225,7 @@ func (c *callFault) before(ctx context.Context, clk *Clock) *response {
 	return nil
 }
 
-// after changes the answer of a call that has done its work.
+// after applies the fault to the response of a request that has run.
 func (c *callFault) after(ctx context.Context, resp *response) *response {
 	switch {
 	case c == nil:
@@ -240,8 +243,8 @@ func (c *callFault) after(ctx context.Context, resp *response) *response {
 	return resp
 }
 
-// instead is the answer that a fault asks for: what pveproxy itself says (502
-// and above) has no body.
+// instead returns the response that the fault specifies. Errors from pveproxy itself (502 and
+// above) have no body.
 func (c *callFault) instead() *response {
 	if c.Status >= http.StatusBadGateway {
 		return bare(c.Status, c.Text)
@@ -251,13 +254,13 @@ func (c *callFault) instead() *response {
 	return resp
 }
 
-// NodeOffline takes a node out of the cluster: its endpoint stops answering, its
-// connections are cut, its tasks are lost, and calls for it through other nodes
-// answer 595.
+// NodeOffline takes a node offline. Its endpoint stops responding, its connections are closed, its
+// tasks are lost, and requests for it through other nodes fail with status 595.
 func (f *Faults) NodeOffline(name string) error { return f.setOnline(name, false) }
 
-// NodeOnline brings a node back. Until its pvestatd first tells of it, its status is
-// "unknown". One that was lost to its own network configuration has the former again.
+// NodeOnline brings a node back online. Its status is "unknown" until its next pvestatd broadcast.
+// If the node became unreachable through its own network configuration, the previous configuration
+// is restored.
 func (f *Faults) NodeOnline(name string) error { return f.setOnline(name, true) }
 
 // withNode changes a node under the lab's lock.
@@ -277,12 +280,12 @@ func (f *Faults) setOnline(name string, online bool) error {
 		case !online:
 			l.dropNode(name)
 		case l.cutOff[name] != nil:
-			return fmt.Errorf("node %q is cut off, not offline: join it", name)
+			return fmt.Errorf("node %q is cut off, not offline: use NodeJoin to reconnect it", name)
 		case !n.online:
 			n.online = true
 			delete(l.status, "node/"+name)
 			if !n.hasAddress() {
-				n.network = n.former // Somebody has repaired it.
+				n.network = n.former // As if an administrator had repaired it.
 			}
 			if n.leaving {
 				l.boot(n)
@@ -292,7 +295,7 @@ func (f *Faults) setOnline(name string, online bool) error {
 	})
 }
 
-// dropNode is a node's end: its connections and tasks with it.
+// dropNode takes a node down, along with its connections and tasks.
 func (l *Lab) dropNode(name string) {
 	l.nodes[name].online = false
 	delete(l.cutOff, name)
@@ -300,29 +303,29 @@ func (l *Lab) dropNode(name string) {
 	l.server.endpoints[name].dropAll()
 }
 
-// FillStorage makes a storage full, on all nodes, or gives it its room back.
+// FillStorage makes a storage full on all nodes. Passing false restores its free space.
 func (f *Faults) FillStorage(id string, full bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.full[id] = full
 }
 
-// storageFull reports whether a storage has no room by FillStorage.
+// storageFull reports whether FillStorage has made a storage full.
 func (l *Lab) storageFull(id string) bool {
 	l.faults.mu.Lock()
 	defer l.faults.mu.Unlock()
 	return l.faults.full[id]
 }
 
-// StorageAway makes a storage out of reach, on all nodes, or brings it back: it
-// is enabled and not active.
+// StorageAway makes a storage unreachable on all nodes, so that it is enabled but not active.
+// Passing false restores it.
 func (f *Faults) StorageAway(id string, away bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.away[id] = away
 }
 
-// storageAway reports whether a storage is out of reach by StorageAway.
+// storageAway reports whether StorageAway has made a storage unreachable.
 func (l *Lab) storageAway(id string) bool {
 	l.faults.mu.Lock()
 	defer l.faults.mu.Unlock()

@@ -5,23 +5,24 @@ import (
 	"slices"
 )
 
-// churnVMID is the guest that vanishes while lists are read.
+// churnVMID is the VMID of the guest that is deleted while a list is being read.
 const churnVMID = 999999
 
-// churn counts the lists that could meet a guest on its way out.
+// churn counts the list requests that could race with the deletion of a guest.
 type churn struct{ every, vms, images int }
 
-// Churn lets other people's guests come and go all the time. PVE reads a node's VMs and
-// a storage's image files one by one, and fails the whole list where one is gone by
-// then. With 1 each such list fails, with 2 every second one of either kind; on a busy
-// node it is about every tenth. 0 ends it.
+// Churn simulates other users constantly creating and deleting guests. PVE reads a node's VMs and a
+// storage's image files one by one, and fails the whole list if one is deleted in the meantime.
+//
+// If every is 1, all such lists fail; if it is 2, every second list of each kind fails, and so on.
+// On a busy node it is about every tenth. Zero clears the fault.
 func (f *Faults) Churn(every int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.churn = churn{every: every}
 }
 
-// vanishes counts a list, and reports whether a guest vanishes under it.
+// vanishes counts a list request and reports whether a guest is deleted during it.
 func (f *Faults) vanishes(lists func(*churn) *int) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -30,7 +31,7 @@ func (f *Faults) vanishes(lists func(*churn) *int) bool {
 	return f.churn.every > 0 && *n%f.churn.every == 0
 }
 
-// missedVM is the failure of a list of VMs, nil for most.
+// missedVM returns the error of a VM list that churn hits, or nil.
 func (c *call) missedVM() error {
 	if !c.lab.faults.vanishes(func(ch *churn) *int { return &ch.vms }) {
 		return nil
@@ -38,8 +39,8 @@ func (c *call) missedVM() error {
 	return noVMConfig(c.node, churnVMID)
 }
 
-// missedImage is the failure of a list of a storage's content, nil for most. What is
-// asked for one guest reads no other's images.
+// missedImage returns the error of a storage content list that churn hits, or nil. A list filtered
+// by VMID reads no other guest's images.
 func (c *call) missedImage(s *storage, wanted []string) error {
 	reads := s.path != "" && s.allows("images") && slices.Contains(wanted, "images") && !c.params.has("vmid")
 	if !reads || !c.lab.faults.vanishes(func(ch *churn) *int { return &ch.images }) {

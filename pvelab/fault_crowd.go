@@ -1,17 +1,19 @@
 package pvelab
 
-// crowd is how many clones copy disks to a storage.
+// crowd limits the number of clones that copy disks to a storage concurrently.
 type crowd struct{ most, now, refused int }
 
-// CrowdStorage lets a storage take disks of so many clones at once, on all nodes. The
-// others cannot have its lock in time, for which the lab does not let them wait.
+// CrowdStorage limits how many clones can copy disks to a storage at once, across all nodes.
+// Further clones fail with a timeout on the storage's lock. The lab fails them immediately, without
+// waiting.
 func (f *Faults) CrowdStorage(id string, clones int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.crowds[id] = &crowd{most: clones}
 }
 
-// Refused is how many clones were too many for a storage since [Faults.CrowdStorage].
+// Refused returns how many clones have failed on a storage's limit since the last call to
+// [Faults.CrowdStorage].
 func (f *Faults) Refused(id string) int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -21,7 +23,7 @@ func (f *Faults) Refused(id string) int {
 	return 0
 }
 
-// copyTo begins to copy a disk to a storage.
+// copyTo registers a disk copy to a storage, or fails if the storage is at its limit.
 func (f *Faults) copyTo(id string) (end func(), err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

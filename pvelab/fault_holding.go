@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// holding is a place where a task or an answer stands until it is let go.
+// holding is a point at which a task or a response blocks until it is released.
 type holding struct {
 	reached     chan struct{}
 	reachedOnce sync.Once
@@ -17,7 +17,7 @@ func newHolding() *holding {
 	return &holding{reached: make(chan struct{}), released: make(chan struct{})}
 }
 
-// stand waits until it is let go.
+// stand marks the point as reached and blocks until it is released.
 func (h *holding) stand(ctx context.Context) error {
 	h.reachedOnce.Do(func() { close(h.reached) })
 	select {

@@ -2,10 +2,12 @@ package pvelab
 
 import "fmt"
 
-// SlowPool puts the pool of a ZFS storage under load, or takes the load away. ZFS has
-// ten seconds in a synchronous call and minutes in a task, so a call that allocates or
-// frees a volume without a task times out; the lab does not let it wait. A VM's new
-// volume is made all the same, and no configuration names it. [Lab.Do] is spared.
+// SlowPool simulates load on the pool of a ZFS storage. Passing false removes the load. It fails if
+// id is not a ZFS storage.
+//
+// PVE allows ZFS ten seconds in a synchronous call and minutes in a task, so a call that allocates
+// or frees a volume without a task times out. The lab fails it immediately, without waiting. A VM's
+// new volume is still created, and no configuration refers to it. [Lab.Do] is not affected.
 func (f *Faults) SlowPool(id string, slow bool) error {
 	f.lab.mu.Lock()
 	defer f.lab.mu.Unlock()
@@ -17,7 +19,7 @@ func (f *Faults) SlowPool(id string, slow bool) error {
 	return nil
 }
 
-// PoolTimeouts is how many calls have timed out by [Faults.SlowPool].
+// PoolTimeouts returns how many calls have timed out on a storage because of [Faults.SlowPool].
 func (f *Faults) PoolTimeouts(id string) int {
 	f.lab.mu.Lock()
 	defer f.lab.mu.Unlock()
@@ -27,15 +29,15 @@ func (f *Faults) PoolTimeouts(id string) int {
 	return 0
 }
 
-// withoutTask runs a handler's step, which keeps the lab's lock throughout, under the
-// short timeouts of a synchronous call.
+// withoutTask runs a step of a handler with the short timeouts of a synchronous call. The step must
+// hold the lab's lock throughout.
 func (c *call) withoutTask(step func() error) error {
 	c.lab.synchronous = !c.instant
 	defer func() { c.lab.synchronous = false }()
 	return step()
 }
 
-// timesOut reports whether what is asked of the storage takes too long, and counts it.
+// timesOut reports whether an operation on the storage times out, and counts the timeout.
 func (s *storage) timesOut() bool {
 	if !s.slow || !s.lab.synchronous {
 		return false
@@ -44,7 +46,7 @@ func (s *storage) timesOut() bool {
 	return true
 }
 
-// allocTimeout fails as a slow pool does when a volume is made.
+// allocTimeout returns the error of a slow pool when a volume is allocated.
 func (s *storage) allocTimeout(node string, name volumeName, size int64) error {
 	if name.format == "subvol" {
 		return fail("command 'zfs create -o 'acltype=posixacl' -o 'xattr=sa' -o 'refquota=%dk' %s' failed: got timeout", size>>10, s.dataset(name))

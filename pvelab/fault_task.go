@@ -7,35 +7,36 @@ import (
 	"regexp"
 )
 
-// TaskFault is what shall happen to some tasks.
+// TaskFault describes a failure to inject into matching tasks. Activate it with [Faults.AddTask].
 type TaskFault struct {
-	// Type, ID and Node are regular expressions for the task's fields, such as
-	// qmclone and 9000; empty ones match all. PVE gives a clone's task the id of
-	// the template.
+	// Type, ID and Node are regular expressions that must match the whole of the task's fields,
+	// such as qmclone and 9000. Empty ones match all tasks. The ID of a clone task is the
+	// template's VMID.
 	Type string `json:"type,omitempty"`
 	ID   string `json:"id,omitempty"`
 	Node string `json:"node,omitempty"`
-	// Skip lets so many matching tasks go by first.
+	// Skip is the number of matching tasks to let through first.
 	Skip int `json:"skip,omitempty"`
-	// Times is how often it happens: 0 means once, a negative number always.
+	// Times is how many times the fault fires. Zero means once, and a negative number means no
+	// limit.
 	Times int `json:"times,omitempty"`
-	// Log is written before anything else.
+	// Log contains lines to write at the start of the task's log.
 	Log []string `json:"log,omitempty"`
-	// Exit is the error that the task ends with; it has no effect then, except
-	// with After.
+	// Exit is the error that the task fails with. The task then has no effect, unless After is set.
 	Exit  string `json:"exit,omitempty"`
 	After bool   `json:"after,omitempty"`
-	// Warnings are added to the log of a task that did its work.
+	// Warnings are added to the task's log after its work has succeeded.
 	Warnings []string `json:"warnings,omitempty"`
-	// Hold stops the task in its middle until Release or Remove.
+	// Hold pauses the task partway until [Faults.Release] or [Faults.Remove] is called.
 	Hold bool `json:"hold,omitempty"`
-	// Phase has Hold stop a task of the type vzdump in that phase: of the first guest
-	// that reaches it, or of Guest.
+	// Phase makes Hold pause a vzdump task in that phase of the backup of Guest, a VMID. If Guest
+	// is 0, it pauses at the first guest that reaches the phase.
 	Phase BackupPhase `json:"phase,omitempty"`
 	Guest int         `json:"guest,omitempty"`
 }
 
-// TaskLockTimeout is a task that could not take a guest's lock.
+// TaskLockTimeout returns a fault that fails a task with PVE's error for a timeout on a VM's lock
+// file.
 func TaskLockTimeout(typ, id string, vmid int) TaskFault {
 	return TaskFault{Type: typ, ID: id, Exit: lockText(vmid)}
 }
@@ -50,7 +51,8 @@ type taskFault struct {
 	*holding
 }
 
-// AddTask asks for a fault of tasks and returns its number.
+// AddTask activates a task fault and returns its ID. It fails if Phase or a regular expression is
+// invalid.
 func (f *Faults) AddTask(fault TaskFault) (int, error) {
 	if err := fault.Phase.check(); err != nil {
 		return 0, err
@@ -77,7 +79,8 @@ func (f *Faults) AddTask(fault TaskFault) (int, error) {
 	return t.id, nil
 }
 
-// Reached waits until a task or an answer is held by the fault of that number.
+// Reached blocks until the fault with the given ID has held a task or a response. It returns an
+// error if the ID is unknown or ctx is done first.
 func (f *Faults) Reached(ctx context.Context, id int) error {
 	h := f.holding(id)
 	if h == nil {
@@ -91,7 +94,7 @@ func (f *Faults) Reached(ctx context.Context, id int) error {
 	}
 }
 
-// isReached reports whether the fault of that number holds or held something.
+// isReached reports whether the fault with the given ID holds or has held anything.
 func (f *Faults) isReached(id int) bool {
 	h := f.holding(id)
 	if h == nil {
@@ -105,7 +108,8 @@ func (f *Faults) isReached(id int) bool {
 	}
 }
 
-// Release lets go on what the fault of that number holds.
+// Release resumes the tasks or responses held by the fault with the given ID. The fault holds
+// nothing after that.
 func (f *Faults) Release(id int) {
 	if h := f.holding(id); h != nil {
 		h.release()
@@ -128,7 +132,7 @@ func (f *Faults) holding(id int) *holding {
 	return nil
 }
 
-// taskPlan is what a task's worker does besides its work.
+// taskPlan applies a fault, if any, around a task's work.
 type taskPlan struct{ fault *taskFault }
 
 func (f *Faults) matchTask(t *task) *taskPlan {
@@ -142,7 +146,7 @@ func (f *Faults) matchTask(t *task) *taskPlan {
 	return &taskPlan{}
 }
 
-// begin runs before the work; its error stands for it.
+// begin runs before the work. If it returns an error, the work is skipped.
 func (p *taskPlan) begin(t *task) error {
 	if p.fault == nil {
 		return nil

@@ -8,14 +8,13 @@ import (
 	"slices"
 )
 
-// firewallState is what the firewall's endpoints keep in the lab. Nothing
-// enforces the rules: they are verified and stored, as on a PVE whose firewall
-// daemon does not run.
+// firewallState is the state of the firewall endpoints. Rules are validated and stored but not
+// enforced, as on a node whose firewall daemon is not running.
 type firewallState struct {
-	// firewalls are the configuration files that exist, by their name below
-	// /etc/pve: firewall/cluster.fw, firewall/<vmid>.fw, nodes/<node>/host.fw.
+	// firewalls are the existing configuration files, by path relative to /etc/pve:
+	// firewall/cluster.fw, firewall/<vmid>.fw, nodes/<node>/host.fw.
 	firewalls map[string]*firewallConf
-	// firewallLogs are the nodes' logs; a node without a log has no such file.
+	// firewallLogs are the logs by node. A node without an entry has no log file.
 	firewallLogs map[string][]string
 }
 
@@ -57,7 +56,7 @@ func firewallIndex(names ...string) handler {
 type firewallConf struct {
 	options map[string]string
 	rules   []firewallEntry
-	// aliases go by their names in lower case.
+	// aliases are keyed by lowercase name.
 	aliases map[string]firewallEntry
 	sets    map[string]*firewallList
 	// groups are the cluster's security groups.
@@ -71,7 +70,7 @@ type firewallList struct {
 	entries []firewallEntry
 }
 
-// firewallEntry is a rule, an alias or a member of an IP set, by PVE's names.
+// firewallEntry is a rule, an alias or an IP set member, keyed by PVE's property names.
 type firewallEntry map[string]string
 
 func newFirewallConf() *firewallConf {
@@ -81,16 +80,16 @@ func newFirewallConf() *firewallConf {
 	}
 }
 
-// firewallScope is the configuration that a call is about. Guests and nodes see
-// the cluster's aliases and sets beside their own.
+// firewallScope is the configuration that a request applies to. Guests and nodes see the cluster's
+// aliases and IP sets as well as their own.
 type firewallScope struct {
 	conf, cluster *firewallConf
-	// env is PVE's name of the place, on which the kinds of rules depend.
+	// env is PVE's name for the scope, which determines the allowed rule types.
 	env string
 }
 
-// firewallAt finds the scope of a call. PVE does not ask whether the guest
-// exists: the firewall of one that does not is empty, and can be filled.
+// firewallAt returns the scope of a request. PVE does not check that the guest exists: the firewall
+// of a nonexistent guest is empty and writable.
 type firewallAt func(c *call) *firewallScope
 
 const clusterFirewallFile = "firewall/cluster.fw"
@@ -128,7 +127,7 @@ func (l *Lab) copyFirewall(source, clone int) {
 	}
 }
 
-// removeFirewall forgets the firewall of a guest that was destroyed.
+// removeFirewall deletes the firewall of a destroyed guest.
 func (l *Lab) removeFirewall(vmid int) { delete(l.firewalls, guestFirewallFile(vmid)) }
 
 func (f *firewallConf) clone() *firewallConf {
@@ -152,10 +151,11 @@ func cloneEntries(list []firewallEntry) []firewallEntry {
 	return out
 }
 
-// firewallDigest is PVE's digest of a list: of what its entries say, in order.
+// firewallDigest returns PVE's digest of a list, computed over its entries in order.
 func firewallDigest(list ...firewallEntry) string {
 	sum := sha1.New()
-	// The buffers are reused: each call that changes a list of thousands needs its digest.
+	// Reuse the buffers: every change to a list, which may have thousands of entries, needs its
+	// digest.
 	var keys []string
 	var text []byte
 	for _, e := range list {
@@ -169,14 +169,14 @@ func firewallDigest(list ...firewallEntry) string {
 	return hex.EncodeToString(sum.Sum(nil))
 }
 
-// numericFirewallKeys are shown as numbers.
+// numericFirewallKeys are returned as numbers.
 var numericFirewallKeys = words("enable ipversion nomatch")
 
 func (e firewallEntry) asAPI() map[string]any {
 	return section(e).show(numericFirewallKeys...)
 }
 
-// entriesAsAPI shows a list, each entry with the digest of all.
+// entriesAsAPI formats a list for a response. Each entry carries the digest of the whole list.
 func entriesAsAPI(list []firewallEntry) []map[string]any {
 	digest := firewallDigest(list...)
 	out := make([]map[string]any, 0, len(list))
@@ -188,7 +188,7 @@ func entriesAsAPI(list []firewallEntry) []map[string]any {
 	return out
 }
 
-// unmodified compares the digest that a call brings, if it does.
+// unmodified checks the request's digest, if it has one.
 func (c *call) unmodified(digest string) error {
 	if given := c.params.str("digest"); given != "" && given != digest {
 		return fail("detected modified configuration - file changed by other user? Try again.")

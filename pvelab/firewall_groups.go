@@ -24,7 +24,7 @@ func securityGroupRules(c *call) (*ruleList, error) {
 	return &ruleList{scope: scope, rules: &group.entries}, nil
 }
 
-// createSecurityGroup makes a group or, with rename, gives one another name or comment.
+// createSecurityGroup creates a group or, with rename, changes a group's name or comment.
 func createSecurityGroup(c *call) (any, error) {
 	groups := clusterFirewall(c).conf.groups
 	name, rename, comment := c.params.str("group"), c.params.str("rename"), c.params.str("comment")
@@ -54,7 +54,7 @@ func createSecurityGroup(c *call) (any, error) {
 	return nil, nil
 }
 
-// renameGroup follows a group's new name in all rules.
+// renameGroup updates all rules that refer to a renamed group.
 func (l *Lab) renameGroup(old, name string) {
 	for _, conf := range l.firewalls {
 		for _, rule := range conf.rules {

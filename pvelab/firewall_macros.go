@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// macroFacts are the protocols and ports that PVE's macros stand for, one macro
-// a line: protocol/destination ports/source ports. v6 marks those of IPv6 alone.
+// macroFacts lists the protocols and ports of PVE's macros, one macro per line, as
+// protocol/destination ports/source ports. v6 marks IPv6-only macros.
 const macroFacts = `
 Amanda udp/10080 tcp/10080
 Auth tcp/113
@@ -96,11 +96,11 @@ Webmin tcp/10000
 Whois tcp/43
 `
 
-// macroTraffic is one kind of traffic that a macro stands for.
+// macroTraffic is one kind of traffic that a macro matches.
 type macroTraffic map[string]string
 
-// firewallMacros are the macros by name, macroNames their spelling by the name
-// in lower case.
+// firewallMacros are the macros by name. macroNames maps a lowercase name to its canonical
+// spelling.
 var firewallMacros, macroNames = readMacros()
 
 func readMacros() (macros map[string][]macroTraffic, spelling map[string]string) {
@@ -128,8 +128,8 @@ func readTraffic(text string) macroTraffic {
 	return traffic
 }
 
-// firewallMacroList lists the macros. PVE describes some; its fallback for the
-// others, the name, serves for all here.
+// firewallMacroList lists the macros. PVE has descriptions for some and falls back to the name; the
+// lab always uses the name.
 func firewallMacroList(*call) (any, error) {
 	out := make([]map[string]any, 0, len(firewallMacros))
 	for _, name := range sortedKeys(firewallMacros) {
@@ -138,7 +138,7 @@ func firewallMacroList(*call) (any, error) {
 	return out, nil
 }
 
-// clashes names a property of the rule that the macro sets otherwise.
+// clashes returns a property of the rule that conflicts with its macro, and the macro's value.
 func clashes(rule firewallEntry) (key, value string) {
 	for _, traffic := range firewallMacros[rule["macro"]] {
 		for _, k := range slices.Sorted(slices.Values(sortedKeys(traffic))) {

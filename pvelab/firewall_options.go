@@ -15,7 +15,7 @@ func (l *Lab) routeFirewallOptions(scope string, at firewallAt) {
 	l.handle("PUT", scope+"/options", func(c *call) (any, error) { return nil, setFirewallOptions(c, at(c), scope) })
 }
 
-// optionProperties are a scope's options by name.
+// optionProperties returns the schemas of a scope's options by name.
 func (c *call) optionProperties(scope string) map[string]*apischema.Property {
 	out := map[string]*apischema.Property{}
 	for k, p := range c.lab.schema.Methods["PUT "+scope+"/options"].Parameters.Properties {
@@ -36,8 +36,8 @@ func firewallOptions(c *call, s *firewallScope, scope string) any {
 	return out
 }
 
-// trialPeriod is how long the cluster's firewall stays enabled by a time instead
-// of a 1: whoever locks himself out is let in again after it.
+// trialPeriod is how long the cluster firewall stays enabled if enable is a timestamp instead of 1.
+// A locked-out administrator regains access after it.
 const trialPeriod = time.Minute
 
 func (s *firewallScope) lapse(now time.Time) {
@@ -72,9 +72,8 @@ func setFirewallOptions(c *call, s *firewallScope, scope string) error {
 	return nil
 }
 
-// FirewallLog appends a line to a node's firewall log, dated now, as the
-// firewall writes it of a packet: vmid 0 is the node itself. An unknown node is
-// an error.
+// FirewallLog appends a packet entry with the current time to a node's firewall log. A vmid of 0
+// means the node itself. It returns an error for an unknown node.
 func (l *Lab) FirewallLog(node string, vmid int, chain, text string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -86,7 +85,7 @@ func (l *Lab) FirewallLog(node string, vmid int, chain, text string) error {
 	return nil
 }
 
-// firewallLog shows a part of a node's log, or of a guest's lines in it.
+// firewallLog returns a page of a node's log, or of a guest's lines in it.
 func firewallLog(c *call) (any, error) {
 	log, exists := c.lab.firewallLogs[c.node]
 	if !exists {
@@ -106,7 +105,7 @@ func firewallLog(c *call) (any, error) {
 		}
 		window.add(line)
 	}
-	// PVE shows no empty list.
+	// PVE never returns an empty list.
 	if window.count == 0 {
 		window.add("no content")
 	}
@@ -115,7 +114,7 @@ func firewallLog(c *call) (any, error) {
 
 const defaultLogLimit = 50
 
-// logWindow is the part of a log that is asked for; a limit of 0 is none.
+// logWindow is the requested page of a log. A limit of 0 means no limit.
 type logWindow struct {
 	start, limit, count int
 	lines               []map[string]any
@@ -129,7 +128,7 @@ func (w *logWindow) add(line string) {
 	w.lines = append(w.lines, map[string]any{"n": w.count, "t": line})
 }
 
-// within reports whether a line is of the time that is asked for.
+// within reports whether a line is in the requested time range.
 func within(line string, p params) bool {
 	fields := strings.SplitN(line, " ", 6)
 	if len(fields) < 5 {

@@ -22,17 +22,18 @@ func (l *Lab) routeFirewallRules(rules string, at firewallAt) {
 type ruleList struct {
 	scope *firewallScope
 	rules *[]firewallEntry
-	// unset is a scope's list without a rule: PVE has none then, and stumbles over it.
+	// unset marks a scope without rules. PVE's list is then undefined, and changing a rule causes a
+	// Perl error.
 	unset bool
 }
 
-// Where PVE stumbles.
+// The lines at which PVE dies on an undefined list.
 var (
 	lineUpdateRule = perlLine{"373", "357"}
 	lineDeleteRule = perlLine{"462", "446"}
 )
 
-// rulesAt finds the list that a call is about.
+// rulesAt returns the list that a request applies to.
 type rulesAt func(c *call) (*ruleList, error)
 
 func (l *Lab) routeRuleList(path string, at rulesAt) {
@@ -73,7 +74,7 @@ func (r *ruleList) one(c *call) (any, error) {
 	return shown, nil
 }
 
-// changed is the position of the rule that a call changes.
+// changed returns the position of the rule that a request changes.
 func (r *ruleList) changed(c *call, line perlLine) (int, error) {
 	if err := c.unmodified(firewallDigest(*r.rules...)); err != nil {
 		return 0, err
@@ -92,7 +93,7 @@ func (r *ruleList) position(c *call) (int, error) {
 	return pos, nil
 }
 
-// insert puts a new rule first, whatever position and digest it is sent with.
+// insert adds a rule at the top, ignoring the request's position and digest.
 func (r *ruleList) insert(c *call) (any, error) {
 	rule := firewallEntry{"enable": "0"}
 	rule.set(c.params)
@@ -126,7 +127,7 @@ func (r *ruleList) update(c *call) (any, error) {
 	return nil, nil
 }
 
-// move puts a rule before the one that is at the new position now.
+// move puts a rule before the one currently at position to.
 func (r *ruleList) move(pos, to int) {
 	var moved []firewallEntry
 	rule := (*r.rules)[pos]
@@ -154,7 +155,7 @@ func (r *ruleList) remove(c *call) (any, error) {
 	return nil, nil
 }
 
-// set takes a call's properties; an empty one and "-" remove it.
+// set applies a request's properties. An empty value or "-" removes the property.
 func (e firewallEntry) set(p params) {
 	for _, k := range ruleKeys {
 		switch v := p.str(k); {
@@ -180,12 +181,12 @@ func (e firewallEntry) forget(keys []string) error {
 	return nil
 }
 
-// referenceKeys are what the file holds of a rule that names a security group.
+// referenceKeys are the properties stored for a rule that refers to a security group.
 var referenceKeys = words("type action enable iface comment")
 
 var lineEndRE = regexp.MustCompile(`[\r\n].*`)
 
-// stored is a rule as it reads once it was written to the file.
+// stored returns a rule as it reads back from the file.
 func (s *firewallScope) stored(rule firewallEntry) firewallEntry {
 	out := firewallEntry{}
 	for k, v := range rule {
@@ -201,7 +202,8 @@ func (s *firewallScope) stored(rule firewallEntry) firewallEntry {
 	return out
 }
 
-// storeComment keeps a comment as one line of the file can. Perl takes "0" for none.
+// storeComment reduces a comment to what one line of the file can store. Perl treats "0" as no
+// comment.
 func storeComment(e firewallEntry) {
 	e["comment"] = strings.TrimSpace(lineEndRE.ReplaceAllString(e["comment"], ""))
 	if e["comment"] == "" || e["comment"] == "0" {

@@ -9,8 +9,7 @@ import (
 	"terraform-provider-proxmox/pvelab/internal/formats"
 )
 
-// routeFirewallNames routes what gives names to addresses: aliases and IP sets,
-// and the list of both.
+// routeFirewallNames registers the endpoints for aliases, IP sets and refs, which lists both.
 func (l *Lab) routeFirewallNames(scope string, at firewallAt) {
 	aliases, sets := scope+"/aliases", scope+"/ipset"
 	on := func(do func(*firewallScope, *call) (any, error)) handler {
@@ -66,7 +65,7 @@ func newAlias(name string, p params) firewallEntry {
 	return alias
 }
 
-// aliasUpdate replaces an alias: a comment that is not sent is gone.
+// aliasUpdate replaces an alias, so omitting the comment removes it.
 func (s *firewallScope) aliasUpdate(c *call) (any, error) {
 	if err := c.unmodified(firewallDigest(s.aliases()...)); err != nil {
 		return nil, err
@@ -94,7 +93,7 @@ func (s *firewallScope) aliasDelete(c *call) (any, error) {
 	return nil, nil
 }
 
-// listed are sets or groups as PVE lists them under the key.
+// listed returns IP sets or groups as PVE lists them, with their names under key.
 func listed(key string, lists map[string]*firewallList) []firewallEntry {
 	var out []firewallEntry
 	for _, name := range sortedKeys(lists) {
@@ -115,7 +114,7 @@ func (s *firewallScope) setCreate(c *call) (any, error) {
 		if s.conf.sets[name] != nil {
 			return nil, badParams(map[string]string{"name": "IPSet '" + name + "' already exists"})
 		}
-		// Names read back in lower case, and are looked up as they are sent.
+		// Names are stored in lowercase but looked up as sent.
 		s.conf.sets[strings.ToLower(name)] = &firewallList{comment: comment}
 		return nil, nil
 	}
@@ -194,7 +193,8 @@ func newMember(cidr string, p params) firewallEntry {
 	return member
 }
 
-// memberAddress is an alias that exists, or an address without host bits.
+// memberAddress validates a member: it returns an existing alias, or an address with its host bits
+// cleared.
 func (s *firewallScope) memberAddress(cidr string) (string, error) {
 	if scope, name, ok := aliasName(cidr); ok {
 		if s.alias(scope, name) == nil {
@@ -224,7 +224,7 @@ func (s *firewallScope) memberRead(c *call) (any, error) {
 	return entriesAsAPI(set.entries)[i], nil
 }
 
-// memberUpdate replaces what is said of a member.
+// memberUpdate replaces a member's properties.
 func (s *firewallScope) memberUpdate(c *call) (any, error) {
 	set, err := s.set(c)
 	if err != nil {
@@ -241,7 +241,7 @@ func (s *firewallScope) memberUpdate(c *call) (any, error) {
 	return nil, nil
 }
 
-// memberDelete succeeds without such a member, too.
+// memberDelete succeeds even if the member does not exist.
 func (s *firewallScope) memberDelete(c *call) (any, error) {
 	set, err := s.set(c)
 	if err != nil {
@@ -254,7 +254,7 @@ func (s *firewallScope) memberDelete(c *call) (any, error) {
 	return nil, nil
 }
 
-// refs lists what rules may name: the cluster's, then the guest's own.
+// refs lists the aliases and IP sets that rules may refer to: the cluster's, then the guest's own.
 func (s *firewallScope) refs(c *call) (any, error) {
 	out := []map[string]any{}
 	if s.cluster == nil {

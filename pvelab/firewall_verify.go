@@ -8,7 +8,7 @@ import (
 	"terraform-provider-proxmox/pvelab/internal/formats"
 )
 
-// ruleTypes are the kinds of rules that a place takes.
+// ruleTypes are the rule types that each scope allows.
 var ruleTypes = map[string][]string{
 	"vm": words("in out group"), "ct": words("in out group"), "group": words("in out forward"),
 	"cluster": words("in out forward group"), "host": words("in out forward group"),
@@ -21,11 +21,11 @@ var (
 	setNameRE          = regexp.MustCompile(`^\+(?:guest/|dc/|sdn/)?([A-Za-z][A-Za-z0-9_-]+)$`)
 )
 
-// mixed is what PVE says of a rule that is about both IPv4 and IPv6.
+// mixed is PVE's error for a rule with both IPv4 and IPv6 addresses.
 const mixed = "detected mixed ipv4/ipv6 addresses in rule"
 
-// verify checks a rule before it is stored, completes it, and returns the first
-// error as PVE does.
+// verify validates and normalizes a rule before it is stored. Like PVE, it returns only the first
+// error.
 func (s *firewallScope) verify(rule firewallEntry) error {
 	v := ruleCheck{scope: s, rule: rule}
 	v.run()
@@ -39,22 +39,22 @@ func (s *firewallScope) verify(rule firewallEntry) error {
 	return badParams(map[string]string{first: v.wrong[first]})
 }
 
-// check tells what is wrong with a rule that is stored: what it names may be
-// gone.
+// check returns the errors of a stored rule, which may refer to something that has since been
+// deleted.
 func (s *firewallScope) check(rule firewallEntry) map[string]string {
 	v := ruleCheck{scope: s, rule: rule}
 	v.run()
 	return v.wrong
 }
 
-// ruleCheck collects what is wrong with a rule, by property and in PVE's order.
+// ruleCheck collects a rule's errors by property, in PVE's order.
 type ruleCheck struct {
 	scope   *firewallScope
 	rule    firewallEntry
 	wrong   map[string]string
 	order   []string
 	version string
-	// dies is an error outside of any property.
+	// dies is an error that belongs to no property.
 	dies string
 }
 
@@ -175,7 +175,7 @@ func (v *ruleCheck) icmpType(proto string, icmp bool) {
 	}
 }
 
-// address checks one end of the traffic: addresses, an alias or a set.
+// address checks the source or destination: addresses, an alias or an IP set.
 func (v *ruleCheck) address(key string) {
 	value := v.rule[key]
 	if value == "" {
@@ -205,7 +205,7 @@ func (v *ruleCheck) address(key string) {
 	}
 }
 
-// fits takes note of an address's version and reports whether all are the same.
+// fits records an address's IP version and reports whether it matches the earlier ones.
 func (v *ruleCheck) fits(version string) bool {
 	if version == "" {
 		return true
@@ -229,7 +229,7 @@ func (v *ruleCheck) set(key, value string) {
 	}
 }
 
-// aliasName takes apart what may be an alias's name.
+// aliasName splits a possible alias reference into scope and name.
 func aliasName(value string) (scope, name string, ok bool) {
 	m := formats.AliasNameRE.FindStringSubmatch(value)
 	if m == nil {
@@ -238,8 +238,8 @@ func aliasName(value string) (scope, name string, ok bool) {
 	return m[1], m[2], true
 }
 
-// alias finds an alias: the guest's own before the cluster's, unless the prefix
-// says which.
+// alias looks up an alias. The guest's own takes precedence over the cluster's, unless scope
+// selects one.
 func (s *firewallScope) alias(scope, name string) firewallEntry {
 	name = strings.ToLower(name)
 	if s.cluster == nil {

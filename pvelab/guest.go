@@ -13,47 +13,46 @@ import (
 	"time"
 )
 
-// guestConfig is what a guest's configuration file says: option to value.
+// guestConfig is the content of a guest's configuration file, by option.
 type guestConfig map[string]string
 
-// guest is a virtual machine or a container with everything PVE keeps of it.
+// guest is a virtual machine or a container with all of its state in PVE.
 type guest struct {
 	kind string // qemu or lxc
 	vmid int
 	node string
 	conf guestConfig
-	// pending and pendingDelete are the [PENDING] section: what waits for the
-	// guest's next start. A true value in pendingDelete also removes the volume.
+	// pending and pendingDelete are the [PENDING] section: changes that apply at the guest's next
+	// start. A true value in pendingDelete also removes the volume.
 	pending       guestConfig
 	pendingDelete map[string]bool
-	// imageValues are the values that the cloud-init image was made with where
-	// conf has others by now, imageAdded the options it was made without.
+	// imageValues are the values in the cloud-init image that conf has since changed. imageAdded
+	// are the options added since the image was generated.
 	imageValues guestConfig
 	imageAdded  map[string]bool
-	// image is what the cloud-init image holds: conf as of when it was made.
+	// image is the content of the cloud-init image: conf at the time it was generated.
 	image     guestConfig
 	snapshots map[string]guestConfig
-	// blankPending is a [PENDING] section without content, which a description
-	// of newlines alone leaves behind until the file is written again.
+	// blankPending marks an empty [PENDING] section, which a description of only newlines leaves
+	// behind until the file is rewritten.
 	blankPending bool
 	run          *running
 }
 
-// running is what PVE learns from a guest's QEMU process.
+// running is the state that PVE reads from a guest's QEMU process.
 type running struct {
 	pid     int
 	started time.Time
-	// booted is when the operating system began to boot: later than started
-	// after a reset.
+	// booted is when the operating system started to boot. After a reset it is later than started.
 	booted time.Time
 	paused bool
-	// agent tells whether the process was started with an agent device.
+	// agent reports whether the process was started with an agent device.
 	agent bool
-	// image is the configuration that the guest's cloud-init drive held at boot.
+	// image is the content of the guest's cloud-init drive at boot.
 	image guestConfig
-	// seed is what the guest made of a seed in a CD-ROM drive, nil without one.
+	// seed is what the guest read from a seed in a CD-ROM drive, or nil.
 	seed *guestSeed
-	// host names what the guest calls itself.
+	// host is the guest's hostname.
 	host  string
 	files map[string][]byte
 	execs map[int]execResult
@@ -99,8 +98,8 @@ func (g *guest) typeName() string {
 	return "VM"
 }
 
-// set writes an option as it reads back from the file: blanks around a value
-// are lost, and an empty value is read as one blank.
+// set stores an option as it reads back from the file: surrounding whitespace is lost, and an empty
+// value becomes a single space.
 func (o guestConfig) set(key, value string) {
 	if key == "description" {
 		value = trimDescription(value)
@@ -119,8 +118,7 @@ func (o guestConfig) set(key, value string) {
 
 func trimDescription(s string) string { return strings.TrimRight(s, " \t\n\r\f\v") }
 
-// setPending writes an option into [PENDING]. A description of newlines alone
-// leaves no trace in the file.
+// setPending writes an option to [PENDING]. A description of only newlines is not stored.
 func (g *guest) setPending(key, value string) {
 	delete(g.pendingDelete, key)
 	if key == "description" {
@@ -154,7 +152,7 @@ func (g *guest) cleanupPending() {
 
 func (g *guest) hasPending() bool { return len(g.pending)+len(g.pendingDelete) > 0 }
 
-// merged is the configuration with the pending changes taken in.
+// merged returns the configuration with the pending changes applied.
 func (g *guest) merged() guestConfig {
 	conf := maps.Clone(g.conf)
 	for key, value := range g.pending {
@@ -227,8 +225,8 @@ func printPendingDelete(keys map[string]bool) string {
 	return strings.Join(list, ",")
 }
 
-// numeric options answer as JSON numbers; every other one, memory and cpulimit
-// among them, as a string.
+// numeric options are returned as JSON numbers. All others, including memory and cpulimit, are
+// strings.
 var numeric = map[string]bool{
 	"balloon": true, "cores": true, "cpuunits": true, "migrate_speed": true, "shares": true,
 	"smp": true, "sockets": true, "vcpus": true, "snaptime": true,
@@ -237,7 +235,7 @@ var numeric = map[string]bool{
 	"protection": true, "reboot": true, "tablet": true, "tdf": true, "template": true,
 }
 
-// optionValue is a value as PVE's JSON shows it.
+// optionValue returns a value as it appears in PVE's JSON.
 func optionValue(key, value string) any {
 	if numeric[key] {
 		if n, err := strconv.ParseInt(value, 10, 64); err == nil {
@@ -247,7 +245,7 @@ func optionValue(key, value string) any {
 	return value
 }
 
-// show is a configuration as PVE's JSON shows it, the password masked.
+// show returns a configuration as it appears in PVE's JSON, with the password masked.
 func (o guestConfig) show() map[string]any {
 	out := make(map[string]any, len(o)+1)
 	for key, value := range o {
@@ -261,8 +259,8 @@ func (o guestConfig) show() map[string]any {
 
 const maskedPassword = "**********"
 
-// pendingList is the answer of …/pending: every option with its value, the
-// value that waits, and whether it waits to be deleted (1) or removed (2).
+// pendingList returns the response of …/pending: each option with its current value, its pending
+// value, and whether a deletion (1) or a forced deletion (2) is pending.
 func (g *guest) pendingList() []map[string]any {
 	list := []map[string]any{{"key": "digest", "value": g.digest()}}
 	for _, key := range sortedKeys(g.conf) {
@@ -292,8 +290,8 @@ func (g *guest) pendingList() []map[string]any {
 	return list
 }
 
-// addUnused registers a volume as the lowest free unusedN and returns its key,
-// or "" where it is one already.
+// addUnused registers a volume as the lowest free unusedN and returns that key, or "" if the volume
+// is already listed as unused.
 func (o guestConfig) addUnused(volid string) (string, error) {
 	free := ""
 	for n := maxUnused - 1; n >= 0; n-- {
@@ -314,7 +312,7 @@ func (o guestConfig) addUnused(volid string) (string, error) {
 
 const maxUnused = 256
 
-// dropUsed removes the unusedN keys of volumes that a slot holds again.
+// dropUsed removes the unusedN keys of volumes that are attached again.
 func (g *guest) dropUsed() {
 	used := map[string]bool{}
 	for _, conf := range []guestConfig{g.conf, g.pending} {
@@ -329,7 +327,7 @@ func (g *guest) dropUsed() {
 	})
 }
 
-// drives lists the slots that hold a drive, sorted.
+// drives returns the slots that contain a drive, sorted.
 func (o guestConfig) drives() []string {
 	var keys []string
 	for key := range o {
@@ -341,8 +339,8 @@ func (o guestConfig) drives() []string {
 	return keys
 }
 
-// askedConfig finds a guest, and the configuration that a call asks for: a snapshot's, the
-// current one, or that with what is pending.
+// askedConfig returns a guest and the requested configuration: a snapshot's, the current one, or
+// the current one with pending changes applied.
 func (c *call) askedConfig(find func() (*guest, error)) (*guest, guestConfig, error) {
 	if c.params.has("snapshot") && c.params.boolean("current") {
 		const text = "cannot use 'snapshot' parameter with 'current'"
@@ -356,7 +354,8 @@ func (c *call) askedConfig(find func() (*guest, error)) (*guest, guestConfig, er
 	return g, g.merged(), nil
 }
 
-// unlockedPair finds the guests between which a volume is to move.
+// unlockedPair returns the source and target guests of a volume move, and fails if either is
+// locked.
 func (c *call) unlockedPair(on func(node string, vmid int) (*guest, error), target int) (from, to *guest, err error) {
 	if from, err = on(c.node, c.params.integer("vmid")); err != nil {
 		return nil, nil, err
@@ -367,7 +366,8 @@ func (c *call) unlockedPair(on func(node string, vmid int) (*guest, error), targ
 	return from, to, cmp.Or(from.checkLock(), to.checkLock())
 }
 
-// configAt finds a guest, and the configuration of a snapshot of it; "" is the current one.
+// configAt returns a guest and the configuration of one of its snapshots, or the current one if
+// snapshot is "".
 func configAt(find func() (*guest, error), snapshot string) (*guest, guestConfig, error) {
 	g, err := find()
 	if err != nil {
