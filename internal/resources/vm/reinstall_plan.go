@@ -23,10 +23,10 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// reinstallationName is the attribute that says what a reinstall does to each disk.
+// reinstallationName is the attribute that reports what a reinstall does to each disk.
 const reinstallationName = "reinstallation"
 
-// Its values.
+// The values of the reinstallation attribute.
 const (
 	diskKept     = "kept"
 	diskReplaced = "replaced"
@@ -40,19 +40,19 @@ func triggerOf(d settings.Document) attr.Value {
 	return settings.Fields(d.Values[vmsettings.ReinstallGroup.Name])["trigger"]
 }
 
-// privateReinstall holds a [reinstallNote].
+// privateReinstall is the private state key of a [reinstallNote].
 const privateReinstall = "reinstall"
 
-// reinstallNote is what a refresh found of an unfinished reinstall.
+// reinstallNote records what a refresh found out about an unfinished reinstall.
 type reinstallNote struct {
 	Source string `json:"source"`
 	// Swapped is set once the VM has the new disks.
 	Swapped bool `json:"swapped,omitempty"`
-	// Again is set where it has those of another unfinished reinstall before that.
+	// Again is set if the VM's previous disks came from another unfinished reinstall.
 	Again bool `json:"again,omitempty"`
 }
 
-// noteReinstall keeps that for the plan, which does not read the VM again.
+// noteReinstall saves a [reinstallNote] for the plan, which does not read the VM again.
 func noteReinstall(ctx context.Context, f *guests.Refresh) {
 	swap, inProgress := lifecycle.SwapOf(f.Look.Config)
 	if inProgress || lifecycle.HasStaged(f.Look.Config) {
@@ -62,11 +62,11 @@ func noteReinstall(ctx context.Context, f *guests.Refresh) {
 	}
 }
 
-// reinstalls is what an update does about reinstalling. Plan and apply both derive it.
+// reinstalls describes whether an update reinstalls the VM. Plan and apply both derive it.
 type reinstalls struct {
-	// wanted is set where disks are replaced, possible where that depends on unknown values.
+	// wanted is set if disks are replaced, and possible if that depends on unknown values.
 	wanted, possible bool
-	// unfinished is set where an earlier run has begun a reinstall.
+	// unfinished is set if an earlier run started a reinstall.
 	unfinished bool
 	note       reinstallNote
 }
@@ -76,8 +76,9 @@ func loadReinstalls(ctx context.Context, private tfbase.PrivateReader, diags *di
 	return reinstalls{note: note, unfinished: unfinished}
 }
 
-// decide compares what the VM is to be created from with what it was. Only a finished VM with
-// reinstall is reinstalled, and one whose source is unknown since an import only by its trigger.
+// decide compares the VM's configured source with its previous one. Only a fully created VM that
+// sets reinstall is reinstalled. If its source is unknown because it was imported, only the trigger
+// causes a reinstall.
 func (r *reinstalls) decide(config, plan, state settings.Document) {
 	if settings.IsNull(config.Values[vmsettings.ReinstallGroup.Name]) || !state.Provisioned() {
 		return
@@ -100,25 +101,25 @@ func (r *reinstalls) decide(config, plan, state settings.Document) {
 			compare(settings.Fields(settings.Entries(config.Values["disks"])[slot])["import_from"], had)
 		}
 	}
-	// The disks of a reinstall that was killed after its swap are not what the state says.
+	// If a reinstall was killed after its swap, the disks do not match the state.
 	r.wanted = r.wanted || r.note.Swapped && !r.hasSwapped(plan) || r.note.Again && !r.note.Swapped
 }
 
-// hasSwapped reports whether an earlier run has given the VM the disks that are planned.
+// hasSwapped reports whether an earlier run already swapped in the planned disks.
 func (r *reinstalls) hasSwapped(plan settings.Document) bool {
 	return r.note.Swapped && r.note.Source == reinstallSource(plan)
 }
 
-// inPlace reports whether another template or image reinstalls the VM, and does not replace it.
+// inPlace reports whether a different template or image reinstalls the VM instead of replacing it.
 func (d *vmDraft) inPlace() bool {
 	return !settings.IsNull(d.Config.Values[vmsettings.ReinstallGroup.Name]) && d.State.Provisioned()
 }
 
-// addsReinstall reports whether the state of an imported VM has to take note of reinstall, so that
-// a later trigger has something to differ from.
+// addsReinstall reports whether reinstall must be recorded in the state of an imported VM, so that
+// a later trigger has a value to differ from.
 func (d *vmDraft) addsReinstall() bool { return d.inPlace() && triggerOf(d.State) == nil }
 
-// planReinstall plans a reinstall, and says what it does to each disk.
+// planReinstall plans a reinstall, and reports what it does to each disk.
 func (d *vmDraft) planReinstall(ctx context.Context) {
 	r := &d.reinstalls
 	r.decide(d.Config, d.Plan, d.State)
@@ -128,7 +129,7 @@ func (d *vmDraft) planReinstall(ctx context.Context) {
 	case !d.Rebuilds:
 		return
 	case !r.wanted && !r.possible, r.hasSwapped(d.Plan) && !r.possible:
-		d.Diags.AddAttributeWarning(here, fmt.Sprintf("An unfinished reinstall of VM %d is cleaned up", vmid),
+		d.Diags.AddAttributeWarning(here, fmt.Sprintf("An unfinished reinstall of VM %d will be cleaned up", vmid),
 			"The disks in use stay as they are. The apply deletes those that the reinstall has left over, and starts the VM if it was running before. "+
 				`With reboot = "auto" it restarts a running VM for pending changes.`)
 		if !r.wanted {
@@ -160,7 +161,7 @@ func (d *vmDraft) planReinstall(ctx context.Context) {
 	}
 }
 
-// effectOn says whether a disk is kept or replaced, and by what.
+// effectOn returns whether a disk is kept or replaced, and what replaces it.
 func (d *vmDraft) effectOn(slot string) (effect, detail string) {
 	source, replaced := d.sources[slot]
 	switch boot, _ := d.vm.BootDisk(); {
@@ -227,7 +228,7 @@ func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
 			"Proxmox VE copies a template's disk only on the template's node, even from a shared storage. Use a template on the VM's node, "+
 				"or import_from with a disk image that the node can read, or remove reinstall to replace the VM.")
 	case d.vm.Get("protection") == "1":
-		reject("it is protected", "Set protection = false first, in an apply of its own.")
+		reject("it is protected", "Set protection = false first, in a separate apply.")
 	case d.vm.Lock() == "suspended":
 		reject("it is hibernated", "Start it first.")
 	case len(lifecycle.SpareSlots(d.vm)) < len(d.sources) && !lifecycle.HasStaged(d.vm):
@@ -239,20 +240,20 @@ func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
 		}
 	}
 	d.checkNewDisks(ctx, c, reject)
-	// A VM that was rolled back may have snapshots and no parent. Only a plan with a refresh spends a
-	// call on that, and not the one that the apply repeats.
+	// A VM that was rolled back may have snapshots but no parent. Only a plan with a refresh makes
+	// a call to check that, not the plan that the apply repeats.
 	if _, refreshed := d.Client.View.Seen(guestconfig.KindVM, d.vm.Node, d.vm.VMID); !refreshed && d.vm.Get("parent") == "" {
 		return
 	}
 	snapshots, err := c.Client.VMs.Snapshots(ctx, d.vm.Node, d.vm.VMID)
 	explain.AddError(d.Diags, fmt.Sprintf("list the snapshots of VM %d", d.vm.VMID), err)
 	if len(snapshots) > 0 {
-		reject("it has snapshots", "They refer to the old disks, which could not be deleted. Delete these first, in an apply of their own: "+
+		reject("it has snapshots", "They refer to the old disks, and would prevent their deletion. Delete these snapshots first, in a separate apply: "+
 			strings.Join(proxmox.SnapshotNames(snapshots), ", ")+".")
 	}
 }
 
-// checkNewDisks checks the disks that replace others.
+// checkNewDisks checks the replacement disks.
 func (d *vmDraft) checkNewDisks(ctx context.Context, c *guests.Checker, reject func(cause, remedy string)) {
 	note := lifecycle.Swap{Source: reinstallSource(d.Plan)}
 	for _, slot := range slices.Sorted(maps.Keys(d.sources)) {
@@ -260,7 +261,7 @@ func (d *vmDraft) checkNewDisks(ctx context.Context, c *guests.Checker, reject f
 		given := settings.Fields(settings.Entries(d.Config.Values["disks"])[slot])
 		note.Old = append(note.Old, old.Volume)
 		if codec.VolumeIn(d.vm.Wanted(slot)) != old.Volume {
-			reject(slot+" has a pending change of its volume", "Restart the VM, or revert the change in Proxmox VE.")
+			reject(slot+" has a pending volume change", "Restart the VM, or revert the change in Proxmox VE.")
 		}
 		d.checkFormat(ctx, c, at, given, old.Storage())
 		if from := d.reinstallFrom; from != nil && codec.VolumeOwner(source) == from.VMID {

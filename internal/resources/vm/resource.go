@@ -1,4 +1,5 @@
-// Package vm is proxmox_vm, a virtual machine: cloned from a template, or made of images.
+// Package vm implements proxmox_vm, a virtual machine that is cloned from a template or created
+// from images.
 package vm
 
 //go:generate go test . -run ^TestGuide$ -update
@@ -35,7 +36,7 @@ func NewList() tflist.ListResource {
 // NewDataSource returns the data source proxmox_vm.
 func NewDataSource() datasource.DataSource { return guests.NewDataSource(kind) }
 
-// kind is what tells VMs from containers.
+// kind describes how VMs differ from containers.
 var kind = &guests.Kind{
 	Kind:           guestconfig.KindVM,
 	NameAttribute:  "name",

@@ -17,8 +17,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// Schema describes the resource: the settings of the table, and what is no
-// setting of the guest's.
+// Schema describes the resource: the table's settings, plus the attributes that are not guest
+// settings.
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	attributes := vmsettings.Table.Attributes()
 	maps.Copy(attributes, guests.Attributes(guests.Words{
@@ -42,7 +42,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 	}
 }
 
-// placeAttributes are given when the guest is made.
+// placeAttributes returns the attributes that apply when the guest is created.
 func placeAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"template": schema.Int64Attribute{
@@ -74,7 +74,7 @@ func placeAttributes() map[string]schema.Attribute {
 	}
 }
 
-// reportedAttributes are found out.
+// reportedAttributes returns the computed attributes.
 func reportedAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"status": computed.String("The state that the node reports: `running`, `stopped` or `paused` (detected only if `power` is `paused`). " +

@@ -19,19 +19,18 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// privateSeed holds what the state does not say of the guest's seed.
+// privateSeed is the private state key of a [seedNote].
 const privateSeed = "seed"
 
 // seedNote is the private state of a seed.
 type seedNote struct {
-	// Node is where the image is.
+	// Node is the node that has the image.
 	Node string `json:"node,omitempty"`
-	// CTime is when the image was written there, seconds since 1970; 0 where that is
-	// not known.
+	// CTime is when the image was written there, in Unix seconds, or 0 if unknown.
 	CTime int64 `json:"ctime,omitempty"`
-	// Given is set where the instance id was configured.
+	// Given is set if the instance ID was configured.
 	Given bool `json:"instance_id_given,omitempty"`
-	// Outdated are images that were replaced and may still be in the drive.
+	// Outdated lists images that were replaced but may still be in the drive.
 	Outdated []seedImage `json:"outdated,omitempty"`
 }
 
@@ -45,14 +44,14 @@ func loadSeedNote(ctx context.Context, from tfbase.PrivateReader, diags *diag.Di
 	return note
 }
 
-// seedModel is the value of the attribute seed.
+// seedModel is the value of the seed attribute.
 type seedModel struct {
 	seedconfig.Model
 	Slot types.String `tfsdk:"slot"`
 }
 
-// seedAttribute is a seed that lives and dies with the guest. It is not in the
-// table: PVE's configuration holds no more of it than the drive.
+// seedAttribute returns the schema of a seed that shares the guest's lifecycle. It is not in the
+// settings table, because PVE's configuration contains only its drive.
 func seedAttribute() schema.Attribute {
 	attributes := seedconfig.Form{OfGuest: true, HostName: "Defaults to the VM's name."}.Attributes()
 	attributes["slot"] = schema.StringAttribute{
@@ -69,7 +68,7 @@ func seedAttribute() schema.Attribute {
 	}
 }
 
-// seedOf reads the attribute; false where there is none.
+// seedOf decodes the seed attribute. It returns false if that is null or unknown.
 func seedOf(ctx context.Context, value attr.Value, diags *diag.Diagnostics) (seedModel, bool) {
 	object, ok := value.(types.Object)
 	if !ok || object.IsNull() || object.IsUnknown() {
@@ -80,13 +79,13 @@ func seedOf(ctx context.Context, value attr.Value, diags *diag.Diagnostics) (see
 	return m, true
 }
 
-// seedType is the types of the attribute's own attributes.
+// seedType returns the types of the seed's nested attributes.
 func seedType(d settings.Document) map[string]attr.Type {
 	typ, _ := d.Types["seed"].(types.ObjectType)
 	return typ.AttrTypes
 }
 
-// seedValue writes the attribute.
+// seedValue encodes the seed attribute.
 func seedValue(ctx context.Context, d settings.Document, m seedModel, diags *diag.Diagnostics) attr.Value {
 	value, problems := types.ObjectValueFrom(ctx, seedType(d), m)
 	diags.Append(problems...)

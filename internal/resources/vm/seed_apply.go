@@ -19,21 +19,18 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// seedWork is what an apply does about the VM's seed.
+// seedWork tracks the VM's seed during an apply.
 type seedWork struct {
-	// wanted is the seed as planned, completed once its image is made; nil for
-	// none.
+	// wanted is the planned seed, or nil if there is none. It is completed once its image is built.
 	wanted *seedModel
 	note   seedNote
-	// heldSlot is the drive that the state names, "" for none.
+	// heldSlot is the seed's drive in the state, or "".
 	heldSlot string
-	// macs are the addresses that the seed gives to network devices which are
-	// still to be made.
+	// macs are the MAC addresses that the seed assigns to network devices that do not exist yet.
 	macs map[string]string
 }
 
-// placeSeed uploads the image that is planned, before the guest's configuration
-// names it.
+// placeSeed uploads the planned image before the guest's configuration refers to it.
 func (a *vmApply) placeSeed(ctx context.Context, config *guestconfig.Config) error {
 	held, _ := seedOf(ctx, a.State.Values["seed"], a.Diags)
 	a.seed.heldSlot = held.Slot.ValueString()
@@ -71,9 +68,8 @@ func (a *vmApply) placeSeed(ctx context.Context, config *guestconfig.Config) err
 	return nil
 }
 
-// retireSeed remembers that another image takes the place of the one in state.
-// Until the state is written, a failure would leave the new one: it is on the
-// list of what is to go, too.
+// retireSeed records that a new image replaces the one in the state. The new image is listed for
+// deletion too, because a failure before the state is written would leave it behind.
 func (a *vmApply) retireSeed(ctx context.Context, fresh seedImage) {
 	old, exists := heldSeed(ctx, a.State, a.Guest.Node, a.seed.note, a.Diags)
 	note := &a.seed.note
@@ -85,8 +81,8 @@ func (a *vmApply) retireSeed(ctx context.Context, fresh seedImage) {
 	note.Node = fresh.Node
 }
 
-// seedSlot is the drive for a seed that names none. One that is configured in cdrom
-// is that image's.
+// seedSlot picks the drive for a seed without a configured slot. It skips slots that are configured
+// in cdrom.
 func (a *vmApply) seedSlot(config *guestconfig.Config) string {
 	drives, images := config.CDROMs(), settings.Entries(a.Config.Values["cdrom"])
 	for slot, drive := range drives {
@@ -104,7 +100,7 @@ func (a *vmApply) seedSlot(config *guestconfig.Config) string {
 	return ""
 }
 
-// seedMACs are the addresses of the network devices as they will be.
+// seedMACs returns the MAC addresses that the network devices will have.
 func (a *vmApply) seedMACs(config *guestconfig.Config, given seedModel) map[string]string {
 	macs := map[string]string{}
 	for slot, nic := range config.NICs() {
@@ -124,15 +120,15 @@ func (a *vmApply) seedMACs(config *guestconfig.Config, given seedModel) map[stri
 	return macs
 }
 
-// newMAC is a random address as PVE makes them: Proxmox's own prefix.
+// newMAC returns a random MAC address with Proxmox's prefix, as PVE generates them.
 func newMAC() string {
 	tail := make([]byte, 3)
 	_, _ = rand.Read(tail) // Never fails.
 	return fmt.Sprintf("BC:24:11:%02X:%02X:%02X", tail[0], tail[1], tail[2])
 }
 
-// attachSeed puts the seed into its drive, and takes one that is no longer
-// wanted out of its drive. real are the values found, now the ones wanted.
+// attachSeed inserts the seed into its drive, and ejects one that is no longer wanted. real
+// contains the current values, and now the desired ones.
 func (a *vmApply) attachSeed(real, now map[string]string) (err error) {
 	slot := a.seed.heldSlot
 	if now[slot] == real[slot] && a.isOwnSeed(mediumIn(real[slot])) {
@@ -155,15 +151,15 @@ func mediumIn(drive string) string {
 	return volume
 }
 
-// isOwnSeed reports whether a volume is a seed of this very guest.
+// isOwnSeed reports whether a volume is one of this guest's seeds.
 func (a *vmApply) isOwnSeed(volid string) bool {
 	name, ok := seedconfig.ParseName(volid)
 	return ok && name.UID == a.Guest.UID
 }
 
-// dropSeeds deletes the images that are no longer in use, once the guest's
-// configuration was read after the change. One that another VM came to hold, as a
-// copy of the guest does, or that one of the guest's snapshots refers to, waits for the next time.
+// dropSeeds deletes the images that are no longer in use, once the guest's configuration has been
+// read after the change. An image is kept until the next update if one of the guest's snapshots
+// refers to it, or if another VM uses it, such as a copy of the guest.
 func (a *vmApply) dropSeeds(ctx context.Context) {
 	a.keepSeed()
 	if a.Latest == nil || len(a.seed.note.Outdated) == 0 {
@@ -187,8 +183,8 @@ func (a *vmApply) dropSeeds(ctx context.Context) {
 	})
 }
 
-// sees reports whether an image is on the guest's node. The same volume id on the node that
-// the guest left is another file.
+// sees reports whether an image is accessible on the guest's node. The same volume ID on the
+// guest's previous node is a different file, unless the storage is shared.
 func (a *vmApply) sees(ctx context.Context, held seedImage) bool {
 	if held.Node == a.Latest.Node {
 		return true
@@ -198,7 +194,7 @@ func (a *vmApply) sees(ctx context.Context, held seedImage) bool {
 	return shared || err != nil
 }
 
-// keepSeed takes the image that is wanted off the list of those that are to go.
+// keepSeed removes the wanted image from the list of images to delete.
 func (a *vmApply) keepSeed() {
 	if a.seed.wanted == nil {
 		return
@@ -207,13 +203,12 @@ func (a *vmApply) keepSeed() {
 	a.seed.note.Outdated = slices.DeleteFunc(a.seed.note.Outdated, func(each seedImage) bool { return each == current })
 }
 
-// saveSeedNote writes what the state does not say of the seed.
+// saveSeedNote writes the seed's private state.
 func (a *vmApply) saveSeedNote(ctx context.Context) {
 	tfbase.SetPrivate(ctx, a.Private, privateSeed, a.seed.note, a.Diags)
 }
 
-// saveSeed writes the seed into a state. Without an image nothing is known of
-// one.
+// saveSeed writes the seed to a state. If no image was built, its unknown attributes become null.
 func (a *vmApply) saveSeed(ctx context.Context, state settings.Document) {
 	a.keepSeed()
 	a.saveSeedNote(ctx)
@@ -234,11 +229,11 @@ func (a *vmApply) saveSeed(ctx context.Context, state settings.Document) {
 	state.Values["seed"] = seedValue(ctx, state, planned, a.Diags)
 }
 
-// restoreTimeout bounds putting a seed back, which also happens after the update timed out.
+// restoreTimeout limits reinserting a seed, which is done even after the update has timed out.
 const restoreTimeout = 20 * time.Second
 
-// reach brings the VM to its pool and node. A seed that was ejected for a migration is put
-// back if that fails.
+// reach moves the VM to its pool and node. If that fails, it reinserts a seed that was ejected for
+// the migration.
 func (a *vmApply) reach(ctx context.Context) (*guestconfig.Config, error) {
 	if !a.Moves() {
 		return a.Reach(ctx, a.landing())
@@ -255,9 +250,8 @@ func (a *vmApply) reach(ctx context.Context) (*guestconfig.Config, error) {
 	return config, err
 }
 
-// ejectSeed takes the VM's seed out of its drive where it is to be uploaded again on the
-// target node: PVE migrates no VM that has a local ISO image. It returns what the drives
-// had, by slot.
+// ejectSeed ejects the VM's seed if it will be uploaded again on the target node, because PVE does
+// not migrate a VM with a local ISO image. It returns the drives' previous values, by slot.
 func (a *vmApply) ejectSeed(ctx context.Context) (map[string]string, error) {
 	if planned, ok := seedOf(ctx, a.Plan.Values["seed"], a.Diags); ok && !planned.VolumeID.IsUnknown() {
 		return nil, nil
@@ -283,8 +277,8 @@ func (a *vmApply) ejectSeed(ctx context.Context) (map[string]string, error) {
 	return ejected, err
 }
 
-// restoreSeed fills the drives again that are still empty, if the VM is still on the node
-// that has the seed.
+// restoreSeed reinserts the seed into the drives that are still empty, if the VM is still on the
+// node that has the seed.
 func (a *vmApply) restoreSeed(ctx context.Context, source string, ejected map[string]string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), restoreTimeout)
 	defer cancel()
@@ -297,5 +291,5 @@ func (a *vmApply) restoreSeed(ctx context.Context, source string, ejected map[st
 		}
 		return update, nil
 	})
-	explain.AddWarning(a.Diags, "reinsert the seed after the failed migration; the next apply does that", err)
+	explain.AddWarning(a.Diags, "reinsert the seed after the failed migration; the next apply reinserts it", err)
 }

@@ -49,8 +49,8 @@ func (d *vmDraft) planGivenSeed(ctx context.Context) {
 	d.Plan.Values["seed"] = seedValue(ctx, d.Plan, seedModel{Model: planned, Slot: slot}, d.Diags)
 }
 
-// seedContext is what the seed depends on beside its own attributes; nil while
-// it is not known.
+// seedContext returns what the seed depends on besides its own attributes, or nil while that is
+// unknown.
 func (d *vmDraft) seedContext(given seedModel) *seedconfig.Context {
 	name := d.Plan.Values["name"]
 	if d.Creates() || !settings.IsKnown(name) || !given.Interfaces.IsNull() && (d.MACsChange() || settings.IsNull(d.State.Values["addresses"])) {
@@ -60,8 +60,7 @@ func (d *vmDraft) seedContext(given seedModel) *seedconfig.Context {
 	return &seedconfig.Context{Owner: uid, Scope: uid, HostName: settings.TextOf(name), MACs: guests.MACs(d.State)}
 }
 
-// checkSeed checks where the seed's image is to go, and which interfaces it
-// speaks of.
+// checkSeed checks the storage for the seed's image, and the interfaces that the seed configures.
 func (d *vmDraft) checkSeed(ctx context.Context, c *guests.Checker) {
 	given, ok := seedOf(ctx, d.Config.Values["seed"], d.Diags)
 	planned := settings.Fields(d.Plan.Values["seed"])

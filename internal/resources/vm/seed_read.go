@@ -21,8 +21,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// readSeed looks whether the seed is in its drive and on the guest's node. One
-// that is not is made again by the next apply.
+// readSeed checks that the seed is in its drive and on the guest's node. If it is not, the next
+// apply recreates it.
 func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 	values := guests.Wanted(f.Look.Config)
 	held, ok := seedOf(ctx, state.Values["seed"], f.Diags)
@@ -42,26 +42,25 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 	case err != nil:
 		explain.AddWarning(f.Diags, "read the seed "+volid+"; its last known state is kept", err)
 	case size == 0 && note.Node != "" && note.Node != f.Look.Node:
-		problem = fmt.Sprintf("The VM moved from %s to %s, away from its seed", note.Node, f.Look.Node)
+		problem = fmt.Sprintf("The VM moved from %s to %s, where its seed is not available", note.Node, f.Look.Node)
 	case size == 0:
 		problem = "The seed " + volid + " was deleted"
 	case size != held.Size.ValueInt64(), unmoved && ctime != note.CTime:
 		problem = "The seed " + volid + " was changed outside Terraform"
 	case mediumIn(values[held.Slot.ValueString()]) != volid:
-		problem = "The seed " + volid + " is not in its drive any more"
+		problem = "The seed " + volid + " is no longer in its drive"
 	}
 	if problem == "" {
 		if size != 0 && !unmoved {
-			// On a shared storage it is wherever the guest is; the node that it was
-			// uploaded to may be down when it is to be deleted.
+			// On a shared storage, the image is available on the guest's current node. The node
+			// that it was uploaded to may be down when it has to be deleted.
 			note.Node, note.CTime = f.Look.Node, ctime
 			tfbase.SetPrivate(ctx, f.Private, privateSeed, note, f.Diags)
 		}
 		return
 	}
 	f.Diags.AddWarning(problem, "The next apply restores it.")
-	// The state forgets the image, which may still be there: it is on the list of
-	// what is to go.
+	// The image is dropped from the state but may still exist, so list it for deletion.
 	lost := seedImage{cmp.Or(note.Node, f.Look.Node), volid}
 	if !slices.Contains(note.Outdated, lost) {
 		note.Outdated = append(note.Outdated, lost)
@@ -71,7 +70,7 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 	state.Values["seed"] = seedValue(ctx, state, held, f.Diags)
 }
 
-// checkDrives warns of configured images that are not on the guest's node: it
+// checkDrives warns about configured images that are not on the guest's node, because the guest
 // would not start.
 func checkDrives(ctx context.Context, f *guests.Refresh, state settings.Document) {
 	drives := settings.Entries(state.Values["cdrom"])
@@ -82,7 +81,7 @@ func checkDrives(ctx context.Context, f *guests.Refresh, state settings.Document
 		}
 		size, err := seedconfig.Size(ctx, f.Client, f.Look.Node, volid)
 		if err != nil || size != 0 {
-			continue // What cannot be told is no reason to warn.
+			continue // Do not warn if the check fails.
 		}
 		f.Diags.AddAttributeWarning(settings.At("cdrom").AtMapKey(slot), fmt.Sprintf("%s is not on node %s", volid, f.Look.Node),
 			kind.Describe(state)+" refers to it and cannot start there. It was deleted, or the VM was migrated: "+
@@ -90,8 +89,8 @@ func checkDrives(ctx context.Context, f *guests.Refresh, state settings.Document
 	}
 }
 
-// findSeed finds the seed of an imported guest. What is in it cannot be read,
-// but its name tells: an unchanged configuration uploads nothing.
+// findSeed finds the seed of an imported guest. Its contents cannot be read, but its name
+// identifies them, so an unchanged configuration uploads nothing.
 func findSeed(ctx context.Context, f *guests.Refresh, state settings.Document, values map[string]string) {
 	for _, slot := range vmsettings.CDROMGroup.Slots.Found(values) {
 		name, ok := seedconfig.ParseName(mediumIn(values[slot]))
@@ -109,21 +108,22 @@ func findSeed(ctx context.Context, f *guests.Refresh, state settings.Document, v
 		drives := settings.Entries(state.Values[vmsettings.CDROMGroup.Name])
 		delete(drives, slot)
 		state.Values[vmsettings.CDROMGroup.Name] = vmsettings.CDROMGroup.Mapping(drives)
-		// What the template brought has no drive any more, and cannot be configured beside a seed.
+		// The template's cloud-init settings no longer have a drive, and cannot be configured
+		// together with a seed.
 		state.Values[vmsettings.CloudInitGroup.Name] = types.ObjectNull(vmsettings.CloudInitGroup.ObjectType().AttrTypes)
 		return
 	}
 }
 
-// heldSeed is the image that a state names. It is on the guest's node, unless another is
-// noted.
+// heldSeed returns the image in a state. It is on the guest's node, unless the private state names
+// another.
 func heldSeed(ctx context.Context, state settings.Document, node string, note seedNote, diags *diag.Diagnostics) (seedImage, bool) {
 	held, ok := seedOf(ctx, state.Values["seed"], diags)
 	return seedImage{cmp.Or(note.Node, node), held.VolumeID.ValueString()}, ok && held.VolumeID.ValueString() != ""
 }
 
-// seedsOf are the images of the guest of a state: the one in its drive, and those
-// that were replaced.
+// seedsOf returns the images of the guest in a state: the one in its drive, and those that were
+// replaced.
 func seedsOf(ctx context.Context, state settings.Document, node string, note seedNote, diags *diag.Diagnostics) []seedImage {
 	held, ok := heldSeed(ctx, state, node, note, diags)
 	if !ok || slices.Contains(note.Outdated, held) {
@@ -132,8 +132,8 @@ func seedsOf(ctx context.Context, state settings.Document, node string, note see
 	return append(slices.Clip(note.Outdated), held)
 }
 
-// deleteSeeds deletes the images of a guest that is gone. One that another VM
-// came to hold, as a copy of the guest does, is refused with its name.
+// deleteSeeds deletes the images of a deleted guest. If another VM uses an image, such as a copy of
+// the guest, it fails with an error that names that VM.
 func deleteSeeds(ctx context.Context, client *proxmox.Client, state settings.Document, note seedNote, diags *diag.Diagnostics) {
 	known := seedsOf(ctx, state, state.Text("node"), note, diags)
 	for _, each := range append(known, straysOf(ctx, client, state, known, diags)...) {
@@ -149,15 +149,15 @@ func deleteSeeds(ctx context.Context, client *proxmox.Client, state settings.Doc
 	}
 }
 
-// straysOf are images of the guest that no state knows: of a run that was killed
-// before its upload was written into one, or of a tainted guest, whose private state
-// the CLI keeps from its destruction. Their names have the guest's own uid.
+// straysOf returns the guest's images that no state records. They come from a run that was killed
+// before it saved its upload, or from a tainted guest, whose private state the CLI does not pass to
+// the destroy. Their names contain the guest's uid.
 func straysOf(ctx context.Context, client *proxmox.Client, state settings.Document, known []seedImage, diags *diag.Diagnostics) []seedImage {
 	var strays []seedImage
 	for _, place := range seedPlaces(ctx, state, known, diags) {
 		images, err := client.Storage.Content(ctx, place.Node, place.Storage, "iso")
 		if err != nil && !apierrors.IsNoStorage(err) {
-			explain.AddWarning(diags, "look for seeds of "+kind.Describe(state)+" that an interrupted run left", err)
+			explain.AddWarning(diags, "search for seeds of "+kind.Describe(state)+" that an interrupted run left behind", err)
 		}
 		for _, image := range images {
 			found, ok := seedconfig.ParseName(image.VolID)
@@ -172,7 +172,7 @@ func straysOf(ctx context.Context, client *proxmox.Client, state settings.Docume
 
 type seedPlace struct{ Node, Storage string }
 
-// seedPlaces are the storages where a guest's seeds are or were.
+// seedPlaces returns the storages that contain or used to contain a guest's seeds.
 func seedPlaces(ctx context.Context, state settings.Document, known []seedImage, diags *diag.Diagnostics) []seedPlace {
 	var places []seedPlace
 	if held, ok := seedOf(ctx, state.Values["seed"], diags); ok && held.Storage.ValueString() != "" {
@@ -187,8 +187,8 @@ func seedPlaces(ctx context.Context, state settings.Document, known []seedImage,
 	return places
 }
 
-// otherUsers are the VMs that hold an image of a guest that does not. The image
-// is meant for nobody else, so that VMs on a node that is away do not keep it.
+// otherUsers returns the other VMs that use an image which its own guest no longer uses. The image
+// is not meant for any other VM, so VMs on an unreachable node are ignored.
 func otherUsers(ctx context.Context, client *proxmox.Client, held seedImage) ([]proxmox.VolumeUser, error) {
 	users, err := seedconfig.Users(ctx, client, held.Node, held.VolID)
 	if proxmox.IsUnasked(err) {
@@ -197,10 +197,9 @@ func otherUsers(ctx context.Context, client *proxmox.Client, held seedImage) ([]
 	return users, err
 }
 
-// leavesSeeds reports whether a guest that is gone without this provider left
-// images behind. They stay in the state, and with them the guest: the next apply
-// or destroy deletes them. One that went along with the guest, to whoever has it
-// now, is none.
+// leavesSeeds reports whether a guest that was deleted outside Terraform left images behind. They
+// stay in the state together with the guest, and the next apply or destroy deletes them. An image
+// that the guest still uses under its new owner does not count.
 func leavesSeeds(ctx context.Context, f *guests.Refresh) bool {
 	known := seedsOf(ctx, f.State, f.State.Text("node"), loadSeedNote(ctx, f.Private, f.Diags), f.Diags)
 	left := slices.DeleteFunc(append(known, straysOf(ctx, f.Client, f.State, known, f.Diags)...), func(each seedImage) bool {

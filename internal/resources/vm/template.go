@@ -21,8 +21,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// Template is proxmox_template: a VM that is made with its disks and all of its configuration
-// in one call, and turned into a template. It is in a range of ids of its own.
+// Template is proxmox_template: a VM that is created with its disks and entire configuration in one
+// call, and then converted to a template. Templates have their own VMID range.
 type Template struct{ guests.Resource }
 
 // NewTemplate returns the resource.
@@ -32,7 +32,7 @@ func NewTemplate() resource.Resource {
 
 var _ tfbase.Importable = (*Template)(nil)
 
-// Configure takes the part of the provider's data that is for templates.
+// Configure selects the provider data for templates.
 func (r *Template) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
 	r.Resource.Configure(ctx, req, resp)
 	if r.Data != nil && r.Data.Templates != nil {
@@ -40,7 +40,8 @@ func (r *Template) Configure(ctx context.Context, req resource.ConfigureRequest,
 	}
 }
 
-// Create makes the template. What was made is in the state even where that fails.
+// Create creates the template. A guest that was created is saved to the state even if a later step
+// fails.
 func (r *Template) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	begun := r.BeginCreate(ctx, req, resp)
 	if begun == nil {
@@ -62,7 +63,7 @@ func (r *Template) Create(ctx context.Context, req resource.CreateRequest, resp 
 	}
 }
 
-// Read refreshes the state. A template that is gone leaves it.
+// Read refreshes the state, and removes a deleted template from it.
 func (r *Template) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	diags := &resp.Diagnostics
 	state := settings.Load(ctx, req.State, diags)
@@ -100,7 +101,7 @@ func (r *Template) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	reader := &settings.Reader{Values: guests.Wanted(look.Config), Purpose: settings.Refreshing}
 	if settings.IsNull(state.Values["name"]) {
 		reader.Purpose = settings.Importing
-		state.Values[settings.AppliedName] = settings.Applied{}.Value(templateKind.Attached(reader.Values)) // It was handed over with them.
+		state.Values[settings.AppliedName] = settings.Applied{}.Value(templateKind.Attached(reader.Values)) // The attached volumes are imported with the template.
 	}
 	state.Put(reader.Object(templateTable, "", state.Object()))
 	state.Values["node"], state.Values["uid"] = types.StringValue(look.Node), types.StringValue(guest.UID)
@@ -109,8 +110,8 @@ func (r *Template) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	guests.SaveBirth(ctx, resp.Private, look.Config, diags)
 }
 
-// Update changes what is no volume, which a template's clones stand on, or finishes one that
-// an earlier run did not finish.
+// Update changes settings other than the volumes, on which a template's clones depend. It also
+// finishes a template that an earlier run left incomplete.
 func (r *Template) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	begun := r.BeginUpdate(ctx, req, resp)
 	if begun == nil {
@@ -130,9 +131,9 @@ func (r *Template) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	}
 }
 
-// finishTemplate grows the disks, which PVE does of no template, turns what was made into
-// one, and writes what is configured and is not there yet, such as tags where the template
-// is in a pool. The same write says in the marker that it is finished.
+// finishTemplate grows the disks, which PVE cannot do for a template, and converts the VM to a
+// template. It then writes the remaining settings, such as the tags of a template in a pool. The
+// same write marks the template as finished in its marker.
 func (a *vmApply) finishTemplate(ctx context.Context) error {
 	config, err := a.Reach(ctx, "")
 	if err != nil {
@@ -164,7 +165,7 @@ func (a *vmApply) finishTemplate(ctx context.Context) error {
 	return err
 }
 
-// Delete destroys the template. PVE refuses it while linked clones stand on its disks.
+// Delete destroys the template. PVE rejects that while linked clones use its disks.
 func (r *Template) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	ctx, d, cancel := r.BeginDelete(ctx, req, resp)
 	defer cancel()
@@ -177,24 +178,24 @@ func (r *Template) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		d.Diags.AddError(templateKind.Describe(d.State)+" is no longer a template", "It was converted to a VM outside Terraform, and is left unchanged. "+
 			"Remove it from the state with `terraform state rm`.")
 	}
-	// Its clones follow a replacement only if that has another id.
+	// Clones follow a replacement only if it has a different VMID.
 	d.Client.IDs.Retire(d.State.Integer("vmid"))
 	if !d.Diags.HasError() {
 		d.Destroy(ctx)
 	}
 }
 
-// ImportState finds the template that is to be imported. The read that follows fills its
-// state.
+// ImportState finds the template to import. The following Read fills in its state.
 func (r *Template) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	if strings.HasPrefix(req.ID, "adopt:") {
-		resp.Diagnostics.AddError("Cannot adopt an unmanaged template", "A template that this provider did not create can be cloned as it is: set template of the VMs to its VMID.")
+		resp.Diagnostics.AddError("Cannot adopt an unmanaged template", "A template that this provider did not create can be cloned "+
+			"without importing it: set each VM's template to its VMID.")
 		return
 	}
 	r.Import(ctx, req, resp)
 }
 
-// saveTemplate writes what was planned, and what was found out, into the state.
+// saveTemplate writes the planned and the computed values to the state.
 func (a *vmApply) saveTemplate(ctx context.Context, into *tftypes.Value, identity *tfsdk.ResourceIdentity, finished bool) {
 	state := a.Plan.Clone()
 	state.Put((&settings.Reader{Purpose: settings.Settling}).Object(templateTable, "", a.Plan.Object()))
@@ -210,8 +211,8 @@ func (a *vmApply) saveTemplate(ctx context.Context, into *tftypes.Value, identit
 	a.SavePrivate(ctx)
 }
 
-// templateVolumes are the slots of the volumes that go with the template: those that are
-// configured.
+// templateVolumes returns the slots of the configured volumes, which are destroyed with the
+// template.
 func templateVolumes(config settings.Document) []string {
 	slots := slices.Collect(maps.Keys(settings.Entries(config.Values["disks"])))
 	for _, g := range volumeGroups {

@@ -16,8 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
-// ModifyPlan decides what the plan holds. Another image, or another disk, is another
-// template.
+// ModifyPlan computes the plan. Changing an image or a disk forces replacement.
 func (r *Template) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	ctx, begun, cancel := r.BeginPlan(ctx, req, resp)
 	defer cancel()
@@ -43,7 +42,7 @@ func (r *Template) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	d.Plan.Save(ctx, &resp.Plan.Raw, d.Diags)
 }
 
-// fillTemplate plans where the template is, and its settings.
+// fillTemplate plans the template's location and settings.
 func (d *vmDraft) fillTemplate(ctx context.Context) {
 	d.Plan = d.State.Clone()
 	if d.Creates() {
@@ -86,9 +85,9 @@ func (d *vmDraft) fillTemplate(ctx context.Context) {
 	}
 }
 
-// remakes reports whether a plan has other volumes than there are. PVE changes their options
-// in place, and grows those of what is no template yet. What the disks of an imported one
-// were made from nobody knows.
+// remakes reports whether the planned volumes differ from the existing ones in a way that forces
+// replacement. PVE changes volume options in place, and can grow volumes until the VM is converted.
+// The source images of an imported template are not known.
 func (d *vmDraft) remakes(g *settings.Group) bool {
 	planned, held, real := elementsOf(g, d.Plan.Values[g.Name]), elementsOf(g, d.State.Values[g.Name]), elementsOf(g, settings.Fields(d.Has)[g.Name])
 	for slot, element := range planned {
@@ -106,7 +105,7 @@ func (d *vmDraft) remakes(g *settings.Group) bool {
 	return len(planned) != len(held)
 }
 
-// elementsOf are the devices of a group, by slot or as the only one.
+// elementsOf returns a group's devices by slot. A group without slots has at most one.
 func elementsOf(g *settings.Group, value attr.Value) map[string]attr.Value {
 	if g.Slots != nil || settings.IsNull(value) {
 		return settings.Entries(value)
@@ -114,8 +113,8 @@ func elementsOf(g *settings.Group, value attr.Value) map[string]attr.Value {
 	return map[string]attr.Value{g.Device: value}
 }
 
-// checkTemplateOfOurs asks the cluster what a new template stands on, or whether it takes
-// a change.
+// checkTemplateOfOurs verifies the prerequisites for creating or changing a managed template
+// against the cluster.
 func (d *vmDraft) checkTemplateOfOurs(ctx context.Context, c *guests.Checker) {
 	if d.Creates() {
 		if !c.CheckNew(ctx) {
@@ -134,18 +133,19 @@ func (d *vmDraft) checkTemplateOfOurs(ctx context.Context, c *guests.Checker) {
 	}
 }
 
-// newTemplate is what the client's view calls a template that this run creates under an id which
-// is not known yet.
+// newTemplate is the name, in the client's view, of a template that this run creates under a VMID
+// that is not known yet.
 const newTemplate = "new template"
 
-// expectsTemplate reports whether this run creates such a template. The CLI plans it before the
-// VMs that refer to it, and its id is never that of the template that they were cloned from.
+// expectsTemplate reports whether this run creates a template whose VMID is not known yet. The CLI
+// plans it before the VMs that refer to it, and its VMID always differs from that of the template
+// that they were cloned from.
 func expectsTemplate(client *proxmox.Client) bool {
 	return client != nil && client.View.Expects(newTemplate, "", "")
 }
 
-// planSuccession says what a new template means for the VMs that refer to it, and checks that the
-// one which it replaces can be destroyed.
+// planSuccession reports how a new template affects the VMs that refer to it, and checks that the
+// replaced template can be destroyed.
 func (r *Template) planSuccession(ctx context.Context, d *vmDraft) {
 	switch vmid := d.Config.Values["vmid"]; {
 	case d.Client == nil:
@@ -159,7 +159,8 @@ func (r *Template) planSuccession(ctx context.Context, d *vmDraft) {
 		if !settings.IsKnown(vmid) {
 			d.Client.View.Expect(newTemplate, "")
 		}
-		// With -replace only this second plan knows of it, and the CLI drops its warnings.
+		// With -replace, only this second plan sees the replacement, and the CLI drops its
+		// warnings.
 		var diags diag.Diagnostics
 		r.CheckLinkedClones(ctx, d.Predecessor, &diags)
 		d.Diags.Append(diags.Errors()...)

@@ -18,14 +18,14 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// templateTable has the settings of a VM that its clones inherit, and what its disks are
-// made from.
+// templateTable contains the VM settings that clones inherit, and the sources of the template's
+// disks.
 var templateTable = unfilled(vmsettings.Table.Without(func(s *settings.Setting) bool {
 	return s.IsDerived() || s.Name == "host_device" || s.Name == vmsettings.HeldName ||
 		s.Source == settings.Local && !slices.Contains([]string{"import_from", "unknown_disks", "password_wo_version", vmsettings.DriveSlotName, vmsettings.DriveStorageName}, s.Name)
 }, "on_boot", vmsettings.StartupGroup.Name, vmsettings.MigrationGroup.Name))
 
-// unfilled has a table report nothing that is not configured.
+// unfilled changes a table so that it reports only configured settings.
 func unfilled(g *settings.Group) *settings.Group {
 	for i := range g.Settings {
 		g.Settings[i].Filled = false
@@ -36,7 +36,7 @@ func unfilled(g *settings.Group) *settings.Group {
 	return g
 }
 
-// templateKind is that of VMs, with fewer settings.
+// templateKind is the VM kind with fewer settings.
 var templateKind = &guests.Kind{
 	Kind: guestconfig.KindVM, NameAttribute: "name", Birthmark: vmsettings.Birthmark, Table: templateTable, Network: vmsettings.NetworkGroup, MAC: vmsettings.NICMAC{}.Get, Content: "images",
 }

@@ -9,7 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
-// Update changes the VM in place, or finishes one that an earlier run did not finish.
+// Update changes the VM in place, or finishes one that an earlier run left incomplete.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	note := loadSeedNote(ctx, req.Private, &resp.Diagnostics)
 	begun := r.BeginUpdate(ctx, req, resp)
@@ -45,7 +45,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	a.save(ctx, finished)
 }
 
-// change brings a finished VM to what is planned.
+// change applies the plan to a fully created VM.
 func (a *vmApply) change(ctx context.Context) error {
 	if err := a.Prepare(ctx); err != nil {
 		return err
@@ -59,7 +59,8 @@ func (a *vmApply) change(ctx context.Context) error {
 	return a.wait(ctx)
 }
 
-// bringUp brings a changed VM to its power, and regenerates its cloud-init drive unless it restarts.
+// bringUp brings a changed VM to its planned power state, and regenerates its cloud-init drive
+// unless the VM restarts.
 func (a *vmApply) bringUp(ctx context.Context) error {
 	restarted, err := a.BringUp(ctx)
 	if err != nil || restarted {
@@ -68,7 +69,7 @@ func (a *vmApply) bringUp(ctx context.Context) error {
 	return a.regenerateImage(ctx)
 }
 
-// wait waits for what wait_for names, in a guest that was started.
+// wait waits for the condition in wait_for, if the guest was started.
 func (a *vmApply) wait(ctx context.Context) error {
 	if !a.Started || a.Status() != guests.PowerRunning {
 		return nil
@@ -92,7 +93,7 @@ func (a *vmApply) wait(ctx context.Context) error {
 	return nil
 }
 
-// save writes what was planned, and what was found out, into the state.
+// save writes the planned and the computed values to the state.
 func (a *vmApply) save(ctx context.Context, finished bool) {
 	state := a.Result(ctx, finished)
 	a.saveSeed(ctx, state)

@@ -10,8 +10,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// uses are what the plan takes beside the settings of the table: a seed's drive, and the
-// one through which PVE passes what is configured in cloud_init; a migration.
+// uses returns the capabilities that the plan needs beyond the table's settings: for the seed's
+// drive, the cloud-init drive and a migration.
 func (d *vmDraft) uses() []tfbase.Use {
 	var uses []tfbase.Use
 	if drive, seen := d.cloudInitDrive(); seen && drive == "" && !settings.IsNull(d.Config.Values[vmsettings.CloudInitGroup.Name]) || movesCloudInitDrive(d.Config, d.State) {
@@ -28,8 +28,8 @@ func (d *vmDraft) uses() []tfbase.Use {
 	return slices.Concat(uses, d.usesOfNew(), d.usesOfInherited())
 }
 
-// usesOfInherited are the resource mappings of a template's devices, which Proxmox VE checks when
-// it clones them.
+// usesOfInherited returns the capabilities for the resource mappings of a template's devices, which
+// Proxmox VE checks when it clones them.
 func (d *vmDraft) usesOfInherited() []tfbase.Use {
 	if d.template == nil {
 		return nil
@@ -49,8 +49,8 @@ func (d *vmDraft) usesOfInherited() []tfbase.Use {
 	return uses
 }
 
-// spareSeed spares what the seed's storage takes, which is checked with the storage, and
-// the right to a drive that the seed does not replace.
+// spareSeed exempts the privileges on the seed's storage, which are checked with the storage, and
+// the privilege for a cloud-init drive that the seed does not replace.
 func (d *vmDraft) spareSeed(need privileges.Need) bool {
 	drive, _ := d.cloudInitDrive()
 	slot := settings.Fields(d.Config.Values["seed"])["slot"]
@@ -58,8 +58,8 @@ func (d *vmDraft) spareSeed(need privileges.Need) bool {
 	return need.Object() == "iso" || need.Privilege == "VM.Config.Cloudinit" && !replaced
 }
 
-// cloudInitDrive is the slot of the drive that PVE fills, "" for none, in the guest or
-// in the template of a new one, if that was seen.
+// cloudInitDrive returns the slot of the cloud-init drive in the guest, or in a new guest's
+// template, or "" if there is none. seen is false if that configuration has not been read.
 func (d *vmDraft) cloudInitDrive() (slot string, seen bool) {
 	if d.Creates() {
 		if d.template == nil {

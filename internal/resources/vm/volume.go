@@ -16,14 +16,13 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
-// volume is a device that is configured and has a volume: a disk, the EFI
-// variables or the TPM's state.
+// volume is a configured device that has a volume: a disk, the EFI variables or the TPM state.
 type volume struct {
 	slot            string
 	config, planned map[string]attr.Value
 }
 
-// volumes are the configured ones, in order of their slots.
+// volumes returns the configured volumes, sorted by slot.
 func (a *vmApply) volumes() []volume {
 	var all []volume
 	planned := settings.Entries(a.Plan.Values[vmsettings.DisksGroup.Name])
@@ -44,14 +43,13 @@ func (a *vmApply) volumes() []volume {
 	return all
 }
 
-// volumeGroups are the devices beside the disks that have a volume.
+// volumeGroups are the devices other than disks that have a volume.
 var volumeGroups = []*settings.Group{vmsettings.EFIGroup, vmsettings.TPMGroup}
 
-// move is a volume that is to be on another storage, or in another format; what
-// is empty stays as it is.
+// move is a volume that needs a different storage or format. An empty field means no change.
 type move struct{ slot, storage, format string }
 
-// moves finds the volumes that are elsewhere than configured.
+// moves returns the volumes whose storage or format differs from the configuration.
 func (a *vmApply) moves(config *guestconfig.Config) []move {
 	real := guests.Wanted(config)
 	var moves []move
@@ -74,7 +72,7 @@ func (a *vmApply) moves(config *guestconfig.Config) []move {
 	return moves
 }
 
-// moveVolumes brings volumes to the storages that are configured.
+// moveVolumes moves volumes to their configured storages.
 func (a *vmApply) moveVolumes(ctx context.Context, config *guestconfig.Config) error {
 	for _, m := range a.moves(config) {
 		if err := a.Move(ctx, m.slot, m.storage, m.format); err != nil {
@@ -84,7 +82,7 @@ func (a *vmApply) moveVolumes(ctx context.Context, config *guestconfig.Config) e
 	return nil
 }
 
-// newVolume asks for the volume of a device whose size is PVE's.
+// newVolume returns the value that creates the volume of a device whose size PVE determines.
 func (a *vmApply) newVolume(config *guestconfig.Config, slot string, planned map[string]attr.Value) (string, error) {
 	storage := settings.TextOf(planned["storage"])
 	if storage == "" {
@@ -96,8 +94,8 @@ func (a *vmApply) newVolume(config *guestconfig.Config, slot string, planned map
 	return newDrive(storage, "1", "", settings.TextOf(planned["format"]))
 }
 
-// destroyedSlots are the devices that are no longer configured and whose volume
-// is to go with them. Another guest's volume and a device of the node are only detached.
+// destroyedSlots returns the devices that are no longer configured and whose volumes are deleted
+// with them. Another guest's volume and a host device are only detached.
 func (a *vmApply) destroyedSlots() []string {
 	held := settings.Entries(a.State.Values[vmsettings.DisksGroup.Name])
 	return slices.DeleteFunc(removedVolumes(a.Applied, a.Config), func(slot string) bool {
@@ -112,10 +110,9 @@ func (a *vmApply) destroyedSlots() []string {
 	})
 }
 
-// destroyVolumes removes disks with their volumes. It is a call of its own: the
-// parameter that removes volumes would hold for every deleted key. It comes
-// before the write of the rest, which may protect the VM, and after one that
-// takes its protection off.
+// destroyVolumes removes disks together with their volumes. This needs a separate call, because the
+// parameter that deletes volumes would apply to every deleted key. It runs before the main write,
+// which may protect the VM, and after a write that disables protection.
 func (a *vmApply) destroyVolumes(ctx context.Context) error {
 	if a.liftsProtection() {
 		if _, err := lifecycle.Configure(ctx, a.Client, a.Guest, a.Spend(), func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
@@ -125,7 +122,7 @@ func (a *vmApply) destroyVolumes(ctx context.Context) error {
 			}
 			return update, nil
 		}); err != nil {
-			return fmt.Errorf("disable the protection: %w", err)
+			return fmt.Errorf("disable protection: %w", err)
 		}
 	}
 	slots := a.destroyedSlots()
@@ -137,8 +134,8 @@ func (a *vmApply) destroyVolumes(ctx context.Context) error {
 	})
 }
 
-// liftsProtection reports whether the change takes the VM's protection off and
-// volumes away: PVE looks at the protection before the change.
+// liftsProtection reports whether the change both disables the VM's protection and removes drives.
+// PVE checks protection before it applies the change.
 func (a *vmApply) liftsProtection() bool {
 	if !settings.IsTrue(a.State.Values["protection"]) || settings.IsTrue(a.Plan.Values["protection"]) {
 		return false
@@ -146,8 +143,8 @@ func (a *vmApply) liftsProtection() bool {
 	return len(removedDrives(a.Applied, a.Config, a.State)) > 0
 }
 
-// removedDrives are the removed volumes and CD-ROM drives: PVE keeps both where
-// a VM is protected.
+// removedDrives returns the removed volumes and CD-ROM drives. PVE removes neither from a protected
+// VM.
 func removedDrives(applied settings.Applied, config, state settings.Document) []string {
 	slots := append(removedVolumes(applied, config), guests.Removed(vmsettings.CDROMGroup.Name, applied, config)...)
 	if movesCloudInitDrive(config, state) {
@@ -156,8 +153,8 @@ func removedDrives(applied settings.Applied, config, state settings.Document) []
 	return slots
 }
 
-// removedVolumes are the slots of volumes that were applied and are no longer
-// configured, the first one first.
+// removedVolumes returns the slots of volumes that were applied and are no longer configured, in
+// order.
 func removedVolumes(applied settings.Applied, config settings.Document) []string {
 	slots := guests.Removed(vmsettings.DisksGroup.Name, applied, config)
 	for _, g := range volumeGroups {
