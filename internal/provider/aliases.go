@@ -9,16 +9,16 @@ import (
 	"time"
 )
 
-// noteLife is how long a note of a planned file counts. Nobody deletes those of a plan that is
+// noteLife is how long a note of a planned file stays valid. Notes are left behind when a plan is
 // not applied by the same command.
 const noteLife = 12 * time.Hour
 
-// aliasNotes tells the other processes of the same CLI command which files this one plans, by empty
-// files in the temporary directory. The CLI may end one process before it starts the next. Errors are
-// ignored: without the note, the plan of a guest reports a missing image.
+// aliasNotes shares this process's planned files with the other provider processes of the same CLI
+// command, through empty files in the temporary directory. The CLI may stop one process before it
+// starts the next. Errors are ignored: without the note, a guest's plan reports a missing image.
 type aliasNotes struct {
 	directory string
-	// command is the CLI's process id.
+	// command is the CLI's process ID.
 	command int
 	swept   sync.Once
 }
@@ -31,7 +31,7 @@ func (n *aliasNotes) path(node, volid string) string {
 	return filepath.Join(n.directory, fmt.Sprintf("planned-%d-%x", n.command, sha256.Sum256([]byte(node+"/"+volid))))
 }
 
-// Plan notes a file that this command will create.
+// Plan records a file that this command will create.
 func (n *aliasNotes) Plan(node, volid string) {
 	n.swept.Do(n.sweep)
 	n.Unplan(node, volid)
@@ -44,7 +44,7 @@ func (n *aliasNotes) Plan(node, volid string) {
 // Unplan deletes the note.
 func (n *aliasNotes) Unplan(node, volid string) { _ = os.Remove(n.path(node, volid)) }
 
-// IsPlanned reports whether any process of this command has noted the file.
+// IsPlanned reports whether any process of this command has recorded the file.
 func (n *aliasNotes) IsPlanned(node, volid string) bool { return isRecent(n.path(node, volid)) }
 
 func (n *aliasNotes) sweep() {

@@ -6,16 +6,14 @@ import (
 )
 
 const (
-	// collectorPercent is how much a process allocates before its garbage is collected,
-	// of what it holds.
+	// collectorPercent is the heap growth, in percent, that triggers a garbage collection.
 	collectorPercent = 400
-	// softMemoryLimit is from how many bytes on garbage is collected as often as it takes.
+	// softMemoryLimit is the memory use in bytes above which the collector runs as often as needed.
 	softMemoryLimit = 512 << 20
 )
 
-// CollectSeldom trades memory for CPU time: a provider lives for seconds, of which Go's
-// garbage collector takes a quarter and more by default. Whoever sets GOGC or GOMEMLIMIT
-// has Go's own behaviour.
+// CollectSeldom trades memory for CPU time. A provider runs for seconds, and by default Go's
+// garbage collector takes a quarter of that or more. It does nothing if GOGC or GOMEMLIMIT is set.
 func CollectSeldom() {
 	if os.Getenv("GOGC") != "" || os.Getenv("GOMEMLIMIT") != "" {
 		return

@@ -19,8 +19,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// options turns the settings into the client's options. What is wrong in
-// itself is reported here; what the client does not accept, by addErrors.
+// options converts the settings to client options. Malformed values are reported here; values that
+// the client rejects are reported by addErrors.
 func (s *settings) options(diags *diag.Diagnostics) proxmox.Options {
 	options := proxmox.Options{
 		Connection: proxmox.Connection{
@@ -55,9 +55,9 @@ func (s *settings) options(diags *diag.Diagnostics) proxmox.Options {
 	return options
 }
 
-// checkEmpty reports trust and credentials that are set and empty, as CI leaves the variable
-// of an undefined secret. That is an error only where insecure would take the place of the
-// missing trust, or where no complete credential is left.
+// checkEmpty reports TLS trust settings and credentials that are set but empty, as happens in CI
+// when a secret is undefined. This is an error only if insecure would replace the missing trust
+// setting or no complete credential remains; otherwise it is a warning.
 func (s *settings) checkEmpty(insecure bool, diags *diag.Diagnostics) {
 	var ignored []string
 	check := func(group []*setting, refused bool, remedy string) {
@@ -66,27 +66,27 @@ func (s *settings) checkEmpty(insecure bool, diags *diag.Diagnostics) {
 			case each.empty == "":
 			case refused && !each.given():
 				each.fromEnv = each.empty == each.env
-				each.fail(diags, "is given and empty; "+remedy)
+				each.fail(diags, "is set but empty; "+remedy)
 			default:
 				ignored = append(ignored, each.empty)
 			}
 		}
 	}
-	check(s.trust(), insecure, "insecure would take its place and accept any certificate. Fill it and remove insecure, or leave it out")
-	check(s.credentials(), !s.hasCredential(), "fill it, or leave it out")
+	check(s.trust(), insecure, "insecure would apply instead and accept any certificate. Set a value and remove insecure, or omit it")
+	check(s.credentials(), !s.hasCredential(), "set a value, or omit it")
 	if len(ignored) > 0 {
 		diags.AddWarning("Empty provider settings are deprecated",
-			"Set and empty, and therefore ignored: "+strings.Join(ignored, ", ")+". Unset the variable, or use null for the attribute.")
+			"These settings are set but empty, and are ignored: "+strings.Join(ignored, ", ")+". Unset the variable, or use null for the attribute.")
 	}
 }
 
-// hasCredential reports whether a token or a user is given with all its parts.
+// hasCredential reports whether a complete token or a complete user login is set.
 func (s *settings) hasCredential() bool {
 	return s.token.given() || s.tokenID.given() && (s.tokenSecret.given() || s.tokenSecretFile.given()) ||
 		s.username.given() && (s.password.given() || s.passwordFile.given())
 }
 
-// splitToken takes id and secret out of the one text that holds both.
+// splitToken splits the combined token setting into ID and secret.
 func (s *settings) splitToken(options *proxmox.Options, diags *diag.Diagnostics) {
 	if !s.token.given() {
 		return
@@ -105,13 +105,13 @@ func (s *settings) splitToken(options *proxmox.Options, diags *diag.Diagnostics)
 	options.TokenID, options.TokenSecret = id, secret
 }
 
-// readHeaders reads the headers of the block, or of the environment: a JSON object, or one
-// "Name: value" a line. Its errors repeat nothing of them.
+// readHeaders reads the headers from the provider block or the environment, where they are a JSON
+// object or one "Name: value" per line. Errors never echo the headers.
 func (s *settings) readHeaders(diags *diag.Diagnostics) map[string]string {
 	if len(s.config.Headers) == 0 && !s.headers.given() {
 		return nil
 	}
-	const form = `must be a JSON object of strings, or one "Name: value" a line`
+	const form = "must be a JSON object of strings, or one \"Name: value\" per line"
 	headers := map[string]string{}
 	for name, value := range s.config.Headers {
 		if value != nil {
@@ -134,7 +134,7 @@ func (s *settings) readHeaders(diags *diag.Diagnostics) map[string]string {
 	return headers
 }
 
-// readBool reads a flag that is false unless given.
+// readBool parses a boolean that defaults to false.
 func (s *setting) readBool(diags *diag.Diagnostics) bool {
 	if !s.given() {
 		return false
@@ -146,7 +146,7 @@ func (s *setting) readBool(diags *diag.Diagnostics) bool {
 	return flag
 }
 
-// readRange reads a range of guest ids.
+// readRange parses a VMID range.
 func (s *setting) readRange(diags *diag.Diagnostics) proxmox.VMIDRange {
 	if !s.given() {
 		return proxmox.VMIDRange{}
@@ -179,7 +179,7 @@ func (s *settings) readLimits(diags *diag.Diagnostics) limiter.Limits {
 	}
 }
 
-// limit is how much may run at once; 0 where nothing says.
+// limit parses a concurrency limit. It returns 0 if the setting is not set.
 func (s *setting) limit(diags *diag.Diagnostics) int {
 	if !s.given() {
 		return 0
@@ -213,8 +213,8 @@ func (s *settings) fenceScope() proxmox.FenceScope {
 	return scope
 }
 
-// timeouts replaces the defaults that the provider block or the environment
-// overrides.
+// timeouts returns the default timeouts with the overrides from the provider block or the
+// environment.
 func (s *settings) timeouts(diags *diag.Diagnostics) tfbase.Timeouts {
 	timeouts := tfbase.DefaultTimeouts()
 	for given, into := range map[*setting]*time.Duration{
@@ -233,8 +233,7 @@ func (s *settings) timeouts(diags *diag.Diagnostics) tfbase.Timeouts {
 	return timeouts
 }
 
-// addErrors reports every option that the client does not accept, at the
-// attribute that it came from.
+// addErrors reports each option that the client rejects at the attribute that it came from.
 func (s *settings) addErrors(err error, diags *diag.Diagnostics) {
 	for _, single := range split(err) {
 		var option *proxmox.OptionError
@@ -248,13 +247,13 @@ func (s *settings) addErrors(err error, diags *diag.Diagnostics) {
 			continue
 		}
 		if !from.given() && from != s.headers && s.renames != "" && !from.wrong {
-			from.hint, s.renames = s.renames, "" // Once is enough.
+			from.hint, s.renames = s.renames, "" // Show the hint only once.
 		}
 		from.fail(diags, option.Problem)
 	}
 }
 
-// byField finds the setting behind a field of [proxmox.Options].
+// byField returns the setting for a field of [proxmox.Options].
 func (s *settings) byField(field string) *setting {
 	if s.token.given() && (field == "TokenID" || field == "TokenSecret") {
 		return s.token
@@ -286,8 +285,7 @@ func (s *settings) byField(field string) *setting {
 	}[field]
 }
 
-// fail reports what is wrong with the setting, once, and says where its value
-// came from.
+// fail reports a problem with the setting, at most once, and names the source of its value.
 func (s *setting) fail(diags *diag.Diagnostics, problem string) {
 	if s.wrong {
 		return
@@ -303,7 +301,7 @@ func (s *setting) fail(diags *diag.Diagnostics, problem string) {
 	diags.AddAttributeError(s.at, "Invalid provider configuration", detail+s.hint)
 }
 
-// split undoes errors.Join.
+// split flattens an error created by errors.Join.
 func split(err error) []error {
 	if err == nil {
 		return nil
@@ -319,7 +317,7 @@ func split(err error) []error {
 	return all
 }
 
-// commaSeparated splits a text at its commas.
+// commaSeparated splits a comma-separated list and drops empty items.
 func commaSeparated(text string) []string {
 	var items []string
 	for item := range strings.SplitSeq(text, ",") {

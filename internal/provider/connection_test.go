@@ -10,8 +10,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestConnection holds what a user reads when the first request fails: the
-// configuration itself makes none.
+// TestConnection checks the diagnostics that a user sees when the first request fails.
 func TestConnection(t *testing.T) {
 	t.Parallel()
 
@@ -76,7 +75,7 @@ func TestConnection(t *testing.T) {
 			t.Parallel()
 			test.block["endpoint"] = lab.URL()
 			server := protocol.New(t, New("test")())
-			diagnostics := server.Configure(t, test.block) // Once, and not by each resource.
+			diagnostics := server.Configure(t, test.block) // Reported once, not by every resource.
 			if len(test.says) == 0 {
 				_, read := server.ReadDataSource(t, "proxmox_node", protocol.Object{"name": "pve1"})
 				diagnostics = append(diagnostics, read...)

@@ -56,7 +56,7 @@ func TestEmptySettingsBesideCompleteOnes(t *testing.T) {
 	}
 }
 
-// closedEndpoint is that of a server which was just shut down.
+// closedEndpoint returns the endpoint of a server that was just shut down.
 func closedEndpoint(t *testing.T) string {
 	t.Helper()
 	server := httptest.NewServer(nil)
@@ -64,7 +64,8 @@ func closedEndpoint(t *testing.T) string {
 	return "https://" + server.Listener.Addr().String()
 }
 
-// TestCredentialsAsSavedAndPasted logs in to a lab with each form.
+// TestCredentialsAsSavedAndPasted logs in to a lab with credentials in each supported encoding and
+// quoting.
 func TestCredentialsAsSavedAndPasted(t *testing.T) {
 	t.Parallel()
 
@@ -108,7 +109,7 @@ func TestCredentialsAsSavedAndPasted(t *testing.T) {
 	}
 }
 
-// leafOf is the certificate that the lab presents.
+// leafOf returns the certificate that the lab presents.
 func leafOf(t *testing.T, lab *pvelab.Lab) []byte {
 	t.Helper()
 	roots := x509.NewCertPool()

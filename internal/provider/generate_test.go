@@ -11,8 +11,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestGeneratedConfiguration holds that a configuration which is generated for an
-// imported guest says what the guest has beside defaults, and changes nothing.
+// TestGeneratedConfiguration checks that the configuration generated for an imported guest contains
+// its non-default settings and causes no diff.
 func TestGeneratedConfiguration(t *testing.T) {
 	t.Parallel()
 
@@ -51,9 +51,9 @@ func TestGeneratedConfiguration(t *testing.T) {
 	}
 }
 
-// TestDefaultsOfAnImportedGuest holds that defaults which are configured for an
-// imported guest are not written with its first change, since PVE takes some from
-// root alone, and that they can be taken out of the configuration again.
+// TestDefaultsOfAnImportedGuest checks that default values configured for an imported guest are not
+// sent with its first change, because PVE accepts some only from root, and that they can be removed
+// from the configuration again.
 func TestDefaultsOfAnImportedGuest(t *testing.T) {
 	t.Parallel()
 
@@ -87,7 +87,7 @@ func TestDefaultsOfAnImportedGuest(t *testing.T) {
 	}
 }
 
-// said is a value without what is null in it.
+// said returns a value without its null attributes.
 func said(value any) any {
 	object, ok := value.(protocol.Object)
 	if !ok {

@@ -10,8 +10,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestForeignGuestIsNotImported holds that no spelling of an id or an identity reaches a
-// guest of others or what belongs to it, and that no call goes where a name leads it.
+// TestForeignGuestIsNotImported checks that no spelling of an ID or identity reaches an unmanaged
+// guest or its objects, and that a name cannot redirect a request to another path.
 func TestForeignGuestIsNotImported(t *testing.T) {
 	t.Parallel()
 

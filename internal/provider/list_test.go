@@ -16,19 +16,19 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// listUID is the uid of the guest of an id.
+// listUID returns the UID of the test guest with a VMID.
 func listUID(vmid int) string { return fmt.Sprintf("5f0c1f3e-6a7b-4c8d-9e0f-%012d", vmid) }
 
 func mark(vmid int) string { return fmt.Sprintf("terraform-proxmox-uid=%s/%d", listUID(vmid), vmid) }
 
 const containerImage = "local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"
 
-// newListLab has guests of ours, guests of others, a copy of a marker, and one of
-// ours that the range does not cover.
+// newListLab returns a lab with managed guests, unmanaged guests, a copied marker, and a managed
+// guest outside the range.
 func newListLab(t *testing.T) *protocol.Lab {
 	t.Helper()
 
-	swift := &proxmoxProvider{version: "test", env: os.LookupEnv, clock: pvetest.NewSwiftClock()} // A silent node is waited for.
+	swift := &proxmoxProvider{version: "test", env: os.LookupEnv, clock: pvetest.NewSwiftClock()} // Skips the waits for an unreachable node.
 	lab := protocol.NewLab(t, swift, "full", protocol.Object{
 		"vmid_range": protocol.Object{"first": 20000, "last": 20099},
 		"defaults":   protocol.Object{"node": "pve1", "storage": "local-lvm", "pool": "terraform"},
@@ -58,7 +58,7 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// names lists and gives the names of what was found.
+// names runs a listing and returns the names of the results.
 func names(t *testing.T, lab *protocol.Lab, kind string, block protocol.Object, limit int64) []string {
 	t.Helper()
 
@@ -76,8 +76,8 @@ func names(t *testing.T, lab *protocol.Lab, kind string, block protocol.Object, 
 	return all
 }
 
-// TestListGuests holds that only guests of ours are listed, as many as are asked
-// for, and that no more are read than that takes.
+// TestListGuests checks that only managed guests are listed, up to the limit, and that no more
+// guests are read than necessary.
 func TestListGuests(t *testing.T) {
 	t.Parallel()
 
@@ -119,8 +119,8 @@ func TestListGuests(t *testing.T) {
 	}
 }
 
-// TestListedImports holds that what is listed is imported by the identity that it
-// is listed with, and is what the list said.
+// TestListedImports checks that each listed resource can be imported by its identity and matches
+// the listing.
 func TestListedImports(t *testing.T) {
 	t.Parallel()
 
@@ -175,8 +175,8 @@ func writeFirewalls(t *testing.T, lab *protocol.Lab) {
 	check(t, lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/firewall/groups", byhand.Params{"group": "web"}, nil))
 }
 
-// TestListFirewalls holds that firewalls of others are listed on request only, and
-// those that hold nothing never.
+// TestListFirewalls checks that unmanaged firewalls are listed only on request, and empty ones
+// never.
 func TestListFirewalls(t *testing.T) {
 	t.Parallel()
 
@@ -195,8 +195,8 @@ func TestListFirewalls(t *testing.T) {
 	last.Identity.Want(t, protocol.Object{"id": "security_group/web", "uid": nil})
 }
 
-// uploadSeed makes a seed of ours, and beside it images of others: a VM's own
-// seed, and an ISO image of another name.
+// uploadSeed creates a managed seed and two other images: a VM's own seed, and an ISO image with
+// another name.
 func uploadSeed(t *testing.T, lab *protocol.Lab) (volumeID string) {
 	t.Helper()
 
@@ -216,7 +216,7 @@ func uploadSeed(t *testing.T, lab *protocol.Lab) (volumeID string) {
 	return seed.State["volume_id"].(string)
 }
 
-// TestListSeeds holds that a VM's own seed is not listed, nor any other image.
+// TestListSeeds checks that neither a VM's own seed nor any other image is listed.
 func TestListSeeds(t *testing.T) {
 	t.Parallel()
 
@@ -240,8 +240,8 @@ func TestListSeeds(t *testing.T) {
 	}
 }
 
-// TestListSeedsBesideGaps holds that what cannot be read is named, and the rest is
-// listed, but for seeds that may be those of VMs.
+// TestListSeedsBesideGaps checks that unreadable objects are reported and the rest is listed,
+// except for seeds that may belong to VMs.
 func TestListSeedsBesideGaps(t *testing.T) {
 	t.Parallel()
 
@@ -264,7 +264,7 @@ func TestListSeedsBesideGaps(t *testing.T) {
 			fail("/nodes/pve1/storage/local/content", 500, "no such file")
 		}, nil, 1, []string{"only node pve3 can read", "storage local on node pve1"}},
 		{func() {}, protocol.Object{"storage": "seeds", "node": "pve1"}, 1, nil},
-		// From now on nobody asks pve2, where the VM of the other seed is.
+		// From here on no request goes to pve2, where the other seed's VM is.
 		{func() { fail("/nodes/pve2/qemu/20002/pending", 595, "No route to host") }, protocol.Object{"storage": "seeds", "node": "pve1"}, 1, nil},
 		{func() { fail("/nodes/pve1/qemu/20006/pending", 595, "No route to host") }, protocol.Object{"storage": "seeds", "node": "pve1"}, 0, []string{"cannot be read: VM 20006 on pve1"}},
 	} {
@@ -281,8 +281,8 @@ func TestListSeedsBesideGaps(t *testing.T) {
 	}
 }
 
-// TestListBesideSilentNode holds that a guest whose owner cannot be told is named,
-// and the others are listed.
+// TestListBesideSilentNode checks that a guest of unknown ownership is reported and the others are
+// listed.
 func TestListBesideSilentNode(t *testing.T) {
 	t.Parallel()
 
@@ -295,8 +295,8 @@ func TestListBesideSilentNode(t *testing.T) {
 	}
 }
 
-// TestListBesideManyOnASilentNode holds that a node that does not answer is not
-// asked for each of its guests: each time PVE's proxy waits for half a minute.
+// TestListBesideManyOnASilentNode checks that an unreachable node is not queried for each of its
+// guests, because PVE's proxy waits 30 seconds each time.
 func TestListBesideManyOnASilentNode(t *testing.T) {
 	t.Parallel()
 
@@ -317,13 +317,13 @@ func TestListBesideManyOnASilentNode(t *testing.T) {
 	}
 }
 
-// TestListLeavesOutWhatCannotBeRead holds that no resource is listed as null or
-// half filled in where the whole of it is asked for: it is named in a warning.
+// TestListLeavesOutWhatCannotBeRead checks that, when full resources are requested, an unreadable
+// one yields a warning rather than a null or partial result.
 func TestListLeavesOutWhatCannotBeRead(t *testing.T) {
 	t.Parallel()
 
 	for _, status := range []int{http.StatusForbidden, 595} {
-		for skip := 1; skip <= 2; skip++ { // The marker is read first, then an import reads, then a refresh.
+		for skip := 1; skip <= 2; skip++ { // The reads are: the marker, the import, the refresh.
 			lab := newListLab(t)
 			_, err := lab.Faults().Add(pvelab.Fault{
 				Path: "/nodes/pve2/qemu/20001/pending", Skip: skip, Times: -1, Status: status, Text: "Permission check failed (/vms/20001, VM.Audit)",
@@ -340,8 +340,7 @@ func TestListLeavesOutWhatCannotBeRead(t *testing.T) {
 	}
 }
 
-// TestListNeedsARange holds that nothing is listed as ours where no range says
-// what may be.
+// TestListNeedsARange checks that nothing is listed as managed without a VMID range.
 func TestListNeedsARange(t *testing.T) {
 	t.Parallel()
 
@@ -354,7 +353,7 @@ func TestListNeedsARange(t *testing.T) {
 	}
 }
 
-// TestIdentities holds that whatever can be listed has an identity, and which.
+// TestIdentities checks the identity attributes of every listable resource.
 func TestIdentities(t *testing.T) {
 	t.Parallel()
 
@@ -378,8 +377,8 @@ func TestIdentities(t *testing.T) {
 	}
 }
 
-// TestIdentityFollowsTheImage holds that a seed is identified by the image that it
-// is now, and keeps its identity where nothing changes.
+// TestIdentityFollowsTheImage checks that a seed is identified by its current image and keeps its
+// identity if nothing changes.
 func TestIdentityFollowsTheImage(t *testing.T) {
 	t.Parallel()
 
@@ -405,8 +404,8 @@ func TestIdentityFollowsTheImage(t *testing.T) {
 	}
 }
 
-// TestIdentityWithoutOne holds that a state which an older CLI wrote, without
-// identities, is read, also where what it speaks of is gone.
+// TestIdentityWithoutOne checks that a state written by an older CLI, without identities, can be
+// refreshed even if its objects no longer exist.
 func TestIdentityWithoutOne(t *testing.T) {
 	t.Parallel()
 

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// LogToReaders keeps the process from writing messages that nobody reads. The plugin
-// framework writes several for each attribute, as JSON, and the CLI decodes and drops
-// them unless one of the TF_LOG variables is set: a quarter of a plan's CPU time.
+// LogToReaders turns logging off unless one of the TF_LOG variables is set. The plugin framework
+// writes several JSON messages per attribute, which the CLI otherwise decodes and drops, at the
+// cost of a quarter of a plan's CPU time.
 func LogToReaders() error {
 	for _, variable := range os.Environ() {
 		if strings.HasPrefix(variable, "TF_LOG") {

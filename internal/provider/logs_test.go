@@ -15,7 +15,7 @@ func TestLogToReaders(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			for _, variable := range append(os.Environ(), "TF_LOG_SDK=", "TF_LOG_PROVIDER_PROXMOX=") {
 				if key, _, _ := strings.Cut(variable, "="); strings.HasPrefix(key, "TF_LOG") {
-					t.Setenv(key, "") // has it restored
+					t.Setenv(key, "") // restores it after the test
 					if err := os.Unsetenv(key); err != nil {
 						t.Fatal(err)
 					}

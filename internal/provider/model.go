@@ -1,7 +1,7 @@
 package provider
 
-// model is the provider block. It is decoded only when all of it is known, so
-// that plain Go types can hold it; an empty text is the same as none.
+// model is the provider block. It is decoded only when fully known, so it can use plain Go types.
+// An empty string is treated as unset.
 type model struct {
 	Endpoint          *string  `tfsdk:"endpoint"`
 	FallbackEndpoints []string `tfsdk:"fallback_endpoints"`

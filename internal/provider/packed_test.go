@@ -14,7 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// unpacked is the provider without packed variants: the framework serves all.
+// unpacked is the provider without packed variants, so the framework serves every resource.
 type unpacked struct{ provider.Provider }
 
 func (u unpacked) Resources(ctx context.Context) []func() resource.Resource {
@@ -25,7 +25,7 @@ func (u unpacked) Resources(ctx context.Context) []func() resource.Resource {
 	})
 }
 
-// TestPackedAndNot: packed variants plan and apply what the framework alone does.
+// TestPackedAndNot checks that packed variants plan and apply the same as the plain framework.
 func TestPackedAndNot(t *testing.T) {
 	t.Parallel()
 	type object = protocol.Object

@@ -10,8 +10,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestDiagnosticsArePrintable: what Proxmox VE says cannot drive the terminal, nor fill
-// it, and what to do is still said.
+// TestDiagnosticsArePrintable checks that text from Proxmox VE can neither control nor flood the
+// terminal, and that the remedy is still shown.
 func TestDiagnosticsArePrintable(t *testing.T) {
 	t.Parallel()
 

@@ -10,9 +10,9 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestPlansNamePrivileges: a plan that the token certainly may not carry out is
-// refused with capability, path and privilege, and what may be held is left to
-// Proxmox VE. All plans of a run share one look at the privileges.
+// TestPlansNamePrivileges checks that a plan for which the token definitely lacks a privilege fails
+// with capability, path and privilege, and that uncertain cases are left to Proxmox VE. The
+// privileges are read once per run.
 func TestPlansNamePrivileges(t *testing.T) {
 	t.Parallel()
 
@@ -177,8 +177,8 @@ func TestPlansNamePrivileges(t *testing.T) {
 	}
 }
 
-// TestPlansNameTheRightToABridge: PVE lists no bridge that the token may not use, which is
-// not to say that there is none.
+// PVE hides bridges that the token may not use, so the plan must report the missing privilege
+// rather than a missing bridge.
 func TestPlansNameTheRightToABridge(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, New("test")(), "full", protocol.Object{

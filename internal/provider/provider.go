@@ -1,5 +1,5 @@
-// Package provider is the provider itself: its configuration, and the registry
-// of its resources and data sources.
+// Package provider implements the provider: its configuration and the registry of its resources and
+// data sources.
 package provider
 
 import (
@@ -24,16 +24,15 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// Address is the provider's source address: the one place that names its
-// namespace.
+// Address is the provider's source address. The namespace is defined only here.
 const Address = "registry.terraform.io/holdfast/proxmox"
 
 type proxmoxProvider struct {
 	version string
 	env     lookup
-	// clock is nil for the machine's.
+	// clock is nil for the system clock.
 	clock proxmox.Clock
-	// aliases is nil unless the CLI has started this process.
+	// aliases is nil unless the CLI started this process.
 	aliases proxmox.Aliases
 }
 
@@ -43,20 +42,19 @@ var (
 	_ provider.ProviderWithListResources      = (*proxmoxProvider)(nil)
 )
 
-// New returns the constructor of the provider, in the version that a release
-// gave it.
+// New returns the provider's constructor for a release version.
 func New(version string) func() provider.Provider {
 	return func() provider.Provider {
 		return &proxmoxProvider{version: version, env: os.LookupEnv}
 	}
 }
 
-// Serve serves the provider to the CLI.
+// Serve returns the provider's protocol server.
 func Serve(ctx context.Context, version string) tfprotov6.ProviderServer {
 	return serve(ctx, New(version)())
 }
 
-// ServeAsPlugin is [Serve] in a process that the CLI has started, as it does for each alias.
+// ServeAsPlugin is like [Serve] for a process started by the CLI, which starts one for each alias.
 func ServeAsPlugin(ctx context.Context, version string) tfprotov6.ProviderServer {
 	return serve(ctx, &proxmoxProvider{version: version, env: os.LookupEnv, aliases: newAliasNotes()})
 }
@@ -65,15 +63,14 @@ func serve(ctx context.Context, p provider.Provider) tfprotov6.ProviderServer {
 	return &server{Server: printable.Wrap(moves.Serve(ctx, packed.Serve(ctx, p)))}
 }
 
-// Metadata names the provider: the prefix of its types.
+// Metadata sets the provider's version and its name, which prefixes all type names.
 func (p *proxmoxProvider) Metadata(_ context.Context, _ provider.MetadataRequest, resp *provider.MetadataResponse) {
 	resp.TypeName = "proxmox"
 	resp.Version = p.version
 }
 
-// Configure builds the client, and signs in: a token that is not accepted is told once,
-// and not by each resource. A node that does not answer shows with the first thing that
-// is asked.
+// Configure builds the client and logs in, so that a rejected token is reported once rather than by
+// every resource. An unreachable node is reported by the first request that needs it.
 func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureRequest, resp *provider.ConfigureResponse) {
 	data := &tfbase.ProviderData{}
 	resp.ResourceData = data
@@ -124,8 +121,8 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	}
 }
 
-// unknownAttributes names the attributes whose values come from what does not
-// exist yet, in the plan that makes it.
+// unknownAttributes returns the attributes whose values are unknown because they depend on
+// resources that this plan creates.
 func unknownAttributes(config tfsdk.Config, diags *diag.Diagnostics) []string {
 	attributes := map[string]tftypes.Value{}
 	if err := config.Raw.As(&attributes); err != nil {
@@ -142,8 +139,8 @@ func unknownAttributes(config tfsdk.Config, diags *diag.Diagnostics) []string {
 	return unknown
 }
 
-// warnReadable warns of a file with a secret that everybody on the machine may read.
-// Windows tells nothing of that in a file's mode.
+// warnReadable warns if a secret's file is world-readable. On Windows the file mode does not show
+// this.
 func warnReadable(attribute, file string, diags *diag.Diagnostics) {
 	if file == "" || runtime.GOOS == "windows" {
 		return

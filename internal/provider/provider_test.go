@@ -17,7 +17,7 @@ const (
 	tokenID = "terraform@pve!ci"
 )
 
-// complaint is what a test expects of one diagnostic.
+// complaint describes an expected diagnostic.
 type complaint struct {
 	attribute string
 	contains  []string
@@ -191,7 +191,7 @@ func described(t *testing.T, at string, attributes []*tfprotov6.SchemaAttribute)
 	}
 }
 
-// configure configures a provider that sees a certain environment.
+// configure configures a provider with the given environment.
 func configure(t *testing.T, block protocol.Object, env map[string]string) protocol.Diagnostics {
 	t.Helper()
 

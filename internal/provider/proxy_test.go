@@ -43,7 +43,7 @@ func clientCertificate(t *testing.T, seed byte) (certificate, key string) {
 	return pemOf("CERTIFICATE", der), pemOf("PRIVATE KEY", keyDER)
 }
 
-// startProxy serves a lab below /pve to clients with the certificate and the header.
+// startProxy serves a lab under /pve to clients that present the certificate and the header.
 func startProxy(t *testing.T, lab *pvelab.Lab, client string) *httptest.Server {
 	t.Helper()
 	roots, clients := x509.NewCertPool(), x509.NewCertPool()
@@ -101,7 +101,7 @@ func TestReverseProxy(t *testing.T) {
 		"no proxy, with /api2/json": {block: protocol.Object{"endpoint": lab.URL() + "/api2/json", "token": id + "=" + token, "ca_pem": string(lab.CAPEM())}},
 	} {
 		server, said := connect(test.block, test.env)
-		// An upload, a task, and a volume id that is escaped in the path.
+		// Covers an upload, a task, and a volume ID that is escaped in the path.
 		seed := server.Manage(t, "proxmox_seed_iso")
 		if said = append(said, seed.Apply(t, protocol.Object{"storage": "seeds"})...); len(said) != 0 || len(seed.Apply(t, nil)) != 0 {
 			t.Errorf("%s: %s", name, said)

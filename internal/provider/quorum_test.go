@@ -10,8 +10,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestPlansWithoutQuorum: through a node that is cut off, what is there stays, and nothing
-// is planned to be made or destroyed.
+// TestPlansWithoutQuorum checks that, through an isolated node, existing resources stay in the
+// state and no create or destroy is planned.
 func TestPlansWithoutQuorum(t *testing.T) {
 	t.Parallel()
 
@@ -49,8 +49,8 @@ func TestPlansWithoutQuorum(t *testing.T) {
 	}
 }
 
-// TestMadeSinceIsKept: a node without corosync lists no node as offline, and lacks all that
-// the others have made since. Nothing of that is taken for gone.
+// A node without corosync lists no node as offline and lacks everything that the other nodes have
+// created since. None of that may be treated as deleted.
 func TestMadeSinceIsKept(t *testing.T) {
 	t.Parallel()
 
@@ -108,7 +108,7 @@ func isoFile(t *testing.T) string {
 	return file
 }
 
-// labWithVM has VM 20000 on pve1, which is the provider's.
+// labWithVM returns a lab with the managed VM 20000 on pve1.
 func labWithVM(t *testing.T) *protocol.Lab {
 	t.Helper()
 	lab := protocol.NewLab(t, New("test")(), "full", protocol.Object{"vmid_range": protocol.Object{"first": 20000, "last": 20099}, "defaults": protocol.Object{"node": "pve1"}})

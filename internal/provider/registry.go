@@ -35,8 +35,8 @@ import (
 	"terraform-provider-proxmox/internal/server/packed"
 )
 
-// Resources lists the constructors of the resources, and of the packed variants of
-// those with many attributes.
+// Resources returns the resource constructors, including the packed variants of resources with many
+// attributes.
 func (p *proxmoxProvider) Resources(context.Context) []func() resource.Resource {
 	return append(objectResources(),
 		connection.New,
@@ -56,7 +56,7 @@ func (p *proxmoxProvider) Resources(context.Context) []func() resource.Resource 
 	)
 }
 
-// DataSources lists the constructors of the data sources.
+// DataSources returns the data source constructors.
 func (p *proxmoxProvider) DataSources(context.Context) []func() datasource.DataSource {
 	return append(objectDataSources(),
 		backups.NewDataSource,
@@ -74,8 +74,7 @@ func (p *proxmoxProvider) DataSources(context.Context) []func() datasource.DataS
 	)
 }
 
-// Actions lists the constructors of the actions. CLIs that know none leave them
-// alone.
+// Actions returns the action constructors. CLIs without action support ignore them.
 func (p *proxmoxProvider) Actions(context.Context) []func() action.Action {
 	return []func() action.Action{
 		power.NewContainer,
@@ -87,13 +86,13 @@ func (p *proxmoxProvider) Actions(context.Context) []func() action.Action {
 	}
 }
 
-// EphemeralResources lists the constructors of the ephemeral resources.
+// EphemeralResources returns the ephemeral resource constructors.
 func (p *proxmoxProvider) EphemeralResources(context.Context) []func() ephemeral.EphemeralResource {
 	return []func() ephemeral.EphemeralResource{ticket.New}
 }
 
-// ListResources lists the constructors of the list resources, which `terraform
-// query` asks. CLIs that know none leave them alone.
+// ListResources returns the list resource constructors for `terraform query`. CLIs without list
+// support ignore them.
 func (p *proxmoxProvider) ListResources(context.Context) []func() list.ListResource {
 	return append(objectListResources(),
 		container.NewList,

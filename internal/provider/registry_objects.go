@@ -18,7 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/resources/storage"
 )
 
-// ObjectKinds lists the kinds of cluster and node objects, which [objects] turns into resources.
+// ObjectKinds returns the kinds of cluster and node objects, which [objects] turns into resources.
 func ObjectKinds() []*objects.Kind {
 	return slices.Concat(
 		access.Kinds(),
@@ -32,7 +32,7 @@ func ObjectKinds() []*objects.Kind {
 	)
 }
 
-// objectResources lists the constructors of the resources.
+// objectResources returns the resource constructors for all object kinds.
 func objectResources() []func() resource.Resource {
 	var all []func() resource.Resource
 	for _, kind := range ObjectKinds() {
@@ -41,7 +41,7 @@ func objectResources() []func() resource.Resource {
 	return all
 }
 
-// objectDataSources lists the constructors of the data sources.
+// objectDataSources returns the data source constructors for the kinds that have a plural name.
 func objectDataSources() []func() datasource.DataSource {
 	var all []func() datasource.DataSource
 	for _, kind := range ObjectKinds() {
@@ -52,12 +52,12 @@ func objectDataSources() []func() datasource.DataSource {
 	return all
 }
 
-// objectListResources lists the constructors of the list resources.
+// objectListResources returns the list resource constructors for the object kinds.
 func objectListResources() []func() list.ListResource {
 	var all []func() list.ListResource
 	for _, kind := range ObjectKinds() {
 		if kind.IsAlways() {
-			continue // There is one, or one on each node.
+			continue // Singletons, per cluster or per node, are not listed.
 		}
 		all = append(all, func() list.ListResource { return &objects.List{Resource: *objects.NewResource(kind)} })
 	}

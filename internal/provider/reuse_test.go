@@ -8,8 +8,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestReuseIsWarnedOnce: a plan of twenty guests whose ids may come back says so
-// once, and one whose ids are reserved does not.
+// TestReuseIsWarnedOnce checks that a plan of twenty guests warns once if VMIDs may be reused, and
+// not at all if they are reserved.
 func TestReuseIsWarnedOnce(t *testing.T) {
 	t.Parallel()
 

@@ -15,8 +15,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// Schema describes the provider block. Every attribute is optional: what it
-// does not set may come from the environment.
+// Schema describes the provider block. All attributes are optional, because their values may come
+// from the environment.
 func (p *proxmoxProvider) Schema(_ context.Context, _ provider.SchemaRequest, resp *provider.SchemaResponse) {
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Manages [Proxmox VE](https://www.proxmox.com/proxmox-ve) 8.4 and 9 through its API: virtual machines, containers, images, storage, networks, firewalls, backups, high availability, users and certificates.\n\n" +
@@ -110,13 +110,13 @@ func (p *proxmoxProvider) Schema(_ context.Context, _ provider.SchemaRequest, re
 	maps.Copy(resp.Schema.Attributes, proxyAttributes())
 }
 
-// proxyAttributes are for a reverse proxy in front of the API.
+// proxyAttributes returns the attributes for a reverse proxy in front of the API.
 func proxyAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"headers": schema.MapAttribute{
 			Optional: true, Sensitive: true, ElementType: types.StringType,
-			MarkdownDescription: "Extra HTTP headers for each API request, by name, such as the service token of an access proxy. They are never logged. " +
-				"Environment: `PROXMOX_HEADERS`, as a JSON object or one `Name: value` a line.",
+			MarkdownDescription: "Extra HTTP headers for each API request, by name, such as the service token of an access proxy. They " +
+				"are never logged. Environment: `PROXMOX_HEADERS`, as a JSON object or one `Name: value` per line.",
 		},
 		"client_certificate_file": schema.StringAttribute{
 			Optional: true,
@@ -138,7 +138,7 @@ func proxyAttributes() map[string]schema.Attribute {
 	}
 }
 
-// rangeAttribute is a range of guest ids.
+// rangeAttribute returns the schema of a VMID range.
 func rangeAttribute(description string) schema.Attribute {
 	return schema.SingleNestedAttribute{
 		Optional: true, MarkdownDescription: description,
@@ -154,8 +154,8 @@ func rangeAttribute(description string) schema.Attribute {
 			"except": schema.SetAttribute{
 				Optional: true, ElementType: types.Int64Type,
 				Validators: []validator.Set{setvalidator.NoNullValues(), setvalidator.ValueInt64sAre(validators.VMID())},
-				MarkdownDescription: "IDs between `first` and `last` that are outside the range, such as templates and unmanaged guests. " +
-					"They are never allocated, adopted, listed or changed. In the environment variable: `100-9199 except 9000,9001`.",
+				MarkdownDescription: "VMIDs between `first` and `last` to exclude from the range, such as those of templates and " +
+					"unmanaged guests. They are never allocated, adopted, listed or changed. In the environment variable: `100-9199 except 9000,9001`.",
 			},
 		},
 	}
@@ -186,7 +186,7 @@ func defaultsAttribute() schema.Attribute {
 	}
 }
 
-// maxLimit bounds each of the limits.
+// maxLimit is the highest value of each concurrency limit.
 const maxLimit = 1000
 
 func limitsAttribute() schema.Attribute {

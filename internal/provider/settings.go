@@ -9,26 +9,24 @@ import (
 	"terraform-provider-proxmox/internal/textfile"
 )
 
-// setting is one value of the provider's configuration as text, with where it
-// came from.
+// setting is one provider configuration value as a string, together with its source.
 type setting struct {
 	at path.Path
-	// env is the environment variable that stands in for the attribute.
+	// env is the attribute's environment variable.
 	env     string
 	value   string
 	fromEnv bool
-	// empty names the attribute or the variable that is set and empty; "" for neither.
+	// empty is the name of the attribute or variable that is set but empty, or "" if neither is.
 	empty string
-	// verbatim is set for a password, which may begin or end with a blank.
+	// verbatim is set for a password, which may start or end with whitespace.
 	verbatim bool
-	// wrong is set once an error about it was reported: what follows from it
-	// need not be reported too.
+	// wrong is set once an error has been reported for the setting, to suppress follow-up errors.
 	wrong bool
-	// hint ends the error about it.
+	// hint is appended to the setting's error.
 	hint string
 }
 
-// settings are the values of the configuration that the environment can give.
+// settings are the configuration values that can also come from the environment.
 type settings struct {
 	endpoint, fallbackEndpoints                          *setting
 	insecure, caFile, caPEM, fingerprint                 *setting
@@ -45,19 +43,18 @@ type settings struct {
 	create, read, update, remove            *setting
 
 	config model
-	// renames is the hint at variables of other providers; may be empty.
+	// renames is a hint about environment variables of other providers. It may be empty.
 	renames string
 }
 
-// lookup finds a variable of the environment, and tells whether it is set.
+// lookup returns an environment variable and whether it is set.
 type lookup = func(name string) (value string, set bool)
 
-// newSettings takes what the provider block sets, and the environment's word
-// where it does not.
+// newSettings reads the provider block and falls back to the environment.
 //
-// What belongs together is taken together: an endpoint of the block is never
-// joined with fallbacks of the environment's, which may be another cluster's,
-// nor a CA of the block with PROXMOX_INSECURE.
+// Related settings come from the same source: an endpoint from the block is never combined with
+// fallback endpoints from the environment, which may belong to another cluster, nor a CA from the
+// block with PROXMOX_INSECURE.
 func newSettings(config model, env lookup) *settings {
 	if config.Defaults == nil {
 		config.Defaults = &defaultsModel{}
@@ -132,7 +129,7 @@ func (s *settings) readEndpoints(env lookup) {
 	fill(env, s.endpoint)
 }
 
-// readProxy takes the headers, and the client certificate with its key.
+// readProxy reads the headers and the client certificate with its key.
 func (s *settings) readProxy(env lookup) {
 	s.headers = root("headers", "PROXMOX_HEADERS", nil)
 	if s.config.Headers == nil {
@@ -154,8 +151,8 @@ func (s *settings) readTrust(env lookup) {
 	fill(env, s.insecure, s.caFile, s.caPEM, s.fingerprint)
 }
 
-// readCredentials takes a user or a token, whichever the block names. Where it
-// names neither, the environment's token comes before its user.
+// readCredentials reads a user or a token, whichever the block sets. If it sets neither, a token in
+// the environment takes precedence over a user.
 func (s *settings) readCredentials(env lookup) {
 	switch {
 	case s.username.given():
@@ -174,8 +171,7 @@ func (s *settings) readCredentials(env lookup) {
 	}
 }
 
-// fill takes a group of settings from the environment, unless the provider
-// block sets one of them.
+// fill reads a group of settings from the environment, unless the provider block sets one of them.
 func fill(env lookup, group ...*setting) {
 	for _, s := range group {
 		if s.given() {
@@ -220,12 +216,12 @@ func newSetting(at path.Path, env string, value *string) *setting {
 	return s
 }
 
-// given reports whether there is a value at all.
+// given reports whether the setting has a value.
 func (s *setting) given() bool {
 	return s.value != ""
 }
 
-// name names the setting to the user who has to find it.
+// name returns the variable or attribute that the user set.
 func (s *setting) name() string {
 	if s.fromEnv {
 		return s.env

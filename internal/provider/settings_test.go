@@ -75,8 +75,8 @@ func TestSettingsOfTheEnvironment(t *testing.T) {
 	}
 }
 
-// TestTuningOfTheEnvironment: the block's limits and timeouts win one by one,
-// and what the environment says wrongly is told by its variable.
+// TestTuningOfTheEnvironment checks that each limit and timeout in the block overrides the
+// environment, and that an invalid environment value is reported by its variable.
 func TestTuningOfTheEnvironment(t *testing.T) {
 	t.Parallel()
 
@@ -104,8 +104,8 @@ func TestTuningOfTheEnvironment(t *testing.T) {
 	}
 }
 
-// TestInsecureTurnedOff holds that a block that says insecure = false beats the
-// environment, and still takes its CA.
+// TestInsecureTurnedOff checks that insecure = false in the block overrides the environment, whose
+// CA is still used.
 func TestInsecureTurnedOff(t *testing.T) {
 	t.Parallel()
 
@@ -116,8 +116,8 @@ func TestInsecureTurnedOff(t *testing.T) {
 	}
 }
 
-// TestCredentials: what the block names is used; where it names nothing, the
-// environment's token comes before its user.
+// TestCredentials checks that the block's credentials are used, and that without any the
+// environment's token takes precedence over its user.
 func TestCredentials(t *testing.T) {
 	t.Parallel()
 

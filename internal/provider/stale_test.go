@@ -8,8 +8,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestListedAsAFormerGuest: the cluster lists a new VM as the template that had its id before,
-// and a new template not as one. Both are found as what they are.
+// The cluster's stale list shows a new VM as the template that had its VMID before, and a new
+// template as a plain VM. Both must be recognized correctly.
 func TestListedAsAFormerGuest(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, New("test")(), "full", protocol.Object{"vmid_range": protocol.Object{"first": 20000, "last": 20099}})

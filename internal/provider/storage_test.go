@@ -9,9 +9,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestPlansTellStoragesApart: a plan that names a storage which its node cannot
-// use says whether that is disabled or of other nodes, which takes one call for
-// all plans.
+// TestPlansTellStoragesApart checks that a plan with a storage that its node cannot use reports
+// whether it is disabled or limited to other nodes, with one API call for all plans.
 func TestPlansTellStoragesApart(t *testing.T) {
 	t.Parallel()
 

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// othersVariables are those of the providers of bpg and Telmate, which are not read, by the
-// variable that has the same meaning here.
+// othersVariables lists, after each of this provider's variables, the equivalent ones of the bpg
+// and Telmate providers, which are not read.
 var othersVariables = [][]string{
 	{"PROXMOX_ENDPOINT", "PROXMOX_VE_ENDPOINT", "PM_API_URL"},
 	{"PROXMOX_TOKEN", "PROXMOX_VE_API_TOKEN"},
@@ -18,8 +18,8 @@ var othersVariables = [][]string{
 	{"PROXMOX_HEADERS", "PM_HTTP_HEADERS"},
 }
 
-// renameHint names our variable for each one of another provider that is set in its place;
-// "" for none.
+// renameHint returns a hint that names this provider's variable for each variable of another
+// provider that is set instead, or "" if there are none.
 func renameHint(env lookup) string {
 	var renames []string
 	for _, names := range othersVariables {

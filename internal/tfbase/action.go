@@ -10,22 +10,22 @@ import (
 // ActionBase is embedded by every action.
 type ActionBase struct {
 	base
-	// Name is that of its type, without the provider's before it.
+	// Name is the type name without the provider prefix.
 	Name string
 }
 
-// Metadata names the action.
+// Metadata sets the action's type name.
 func (b *ActionBase) Metadata(_ context.Context, req action.MetadataRequest, resp *action.MetadataResponse) {
 	resp.TypeName = req.ProviderTypeName + "_" + b.Name
 }
 
-// Configure keeps the provider's data.
+// Configure stores the provider data.
 func (b *ActionBase) Configure(_ context.Context, req action.ConfigureRequest, resp *action.ConfigureResponse) {
 	b.Data = providerData(req.ProviderData, &resp.Diagnostics)
 }
 
-// Progress tells the CLI what an action is at. Several guests may be worked on at
-// the same time: the lines come one after another.
+// Progress returns a function that sends a progress line to the CLI. The function is safe for
+// concurrent use.
 func Progress(resp *action.InvokeResponse) func(line string) {
 	var mu sync.Mutex
 	return func(line string) {

@@ -11,22 +11,22 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// base keeps what the provider's Configure handed over.
+// base stores the data from the provider's Configure.
 type base struct {
 	// Data is nil until the provider is configured.
 	Data *ProviderData
 }
 
-// Ready reports whether the cluster can be asked. In a plan it may not be, as
-// long as the provider's own configuration is unknown: what is checked at plan
-// is then left to apply.
+// Ready reports whether the API client is available. It is not while the provider's configuration
+// is unknown during a plan; plan-time checks are then deferred to apply.
 func (b *base) Ready() bool { return b.Data != nil && b.Data.Client != nil }
 
-// Client returns the client, or nil and an error that says why there is none.
+// Client returns the API client. If there is none, it adds an error that explains why and returns
+// nil.
 func (b *base) Client(diags *diag.Diagnostics) *proxmox.Client { return b.Data.client(diags) }
 
-// WithReadTimeout bounds what only reads, such as a plan or an import, by the provider's
-// timeout, if the cluster can be asked at all. Call cancel when it has ended.
+// WithReadTimeout applies the provider's read timeout to a read-only operation, such as a plan or
+// an import. Without a client there is no timeout. The caller must call cancel.
 func (b *base) WithReadTimeout(ctx context.Context) (bounded context.Context, cancel context.CancelFunc) {
 	if !b.Ready() {
 		return context.WithCancel(ctx)
@@ -34,7 +34,7 @@ func (b *base) WithReadTimeout(ctx context.Context) (bounded context.Context, ca
 	return context.WithTimeout(ctx, b.Data.Timeouts.Read)
 }
 
-// Importable is a resource that checks its plans, and is imported by id or by identity.
+// Importable is a resource that checks its plans and can be imported by ID or by identity.
 type Importable interface {
 	resource.ResourceWithConfigure
 	resource.ResourceWithModifyPlan
@@ -45,20 +45,20 @@ type Importable interface {
 // ResourceBase is embedded by every resource.
 type ResourceBase struct {
 	base
-	// Name is that of its type, without the provider's before it.
+	// Name is the type name without the provider prefix.
 	Name string
-	// MutableIdentity is set where the identity may change while the resource stays.
+	// MutableIdentity is set if the identity can change without the resource being replaced.
 	MutableIdentity bool
 }
 
-// Metadata names the resource.
+// Metadata sets the resource's type name and behavior.
 func (b *ResourceBase) Metadata(_ context.Context, req resource.MetadataRequest, resp *resource.MetadataResponse) {
 	resp.TypeName = req.ProviderTypeName + "_" + b.Name
 	resp.ResourceBehavior.MutableIdentity = b.MutableIdentity
 }
 
-// Configure keeps the provider's data. Terraform calls it without data before
-// the provider is configured, to validate.
+// Configure stores the provider data. During validation, Terraform calls it without data because
+// the provider is not configured yet.
 func (b *ResourceBase) Configure(_ context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
 	b.Data = providerData(req.ProviderData, &resp.Diagnostics)
 }
@@ -66,23 +66,24 @@ func (b *ResourceBase) Configure(_ context.Context, req resource.ConfigureReques
 // DataSourceBase is embedded by every data source.
 type DataSourceBase struct {
 	base
-	// Name is that of its type, without the provider's before it.
+	// Name is the type name without the provider prefix.
 	Name string
 }
 
-// Metadata names the data source.
+// Metadata sets the data source's type name.
 func (b *DataSourceBase) Metadata(_ context.Context, req datasource.MetadataRequest, resp *datasource.MetadataResponse) {
 	resp.TypeName = req.ProviderTypeName + "_" + b.Name
 }
 
-// Configure keeps the provider's data. Terraform calls it without data before
-// the provider is configured, to validate.
+// Configure stores the provider data. During validation, Terraform calls it without data because
+// the provider is not configured yet.
 func (b *DataSourceBase) Configure(_ context.Context, req datasource.ConfigureRequest, resp *datasource.ConfigureResponse) {
 	b.Data = providerData(req.ProviderData, &resp.Diagnostics)
 }
 
-// ReadModel is the whole of a Read whose model holds both what is asked for and what is
-// found: fill completes it within the provider's timeout. The action is [AddError]'s.
+// ReadModel implements Read for a data source whose model contains both the arguments and the
+// results. It decodes the configuration into model, calls fill under the provider's read timeout,
+// and saves the state. The action is passed to [explain.AddError].
 func (b *DataSourceBase) ReadModel(
 	ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse,
 	action string, model any, fill func(context.Context, *proxmox.Client) error,

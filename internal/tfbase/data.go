@@ -14,73 +14,74 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// ProviderData is what the provider's Configure hands every resource and data
-// source.
+// ProviderData is passed by the provider's Configure to every resource and data source.
 type ProviderData struct {
-	// Client talks to the cluster. It is nil while parts of the provider's
-	// configuration are unknown, which can be so in a plan.
+	// Client is the API client. It is nil while parts of the provider's configuration are unknown,
+	// which can happen during a plan.
 	Client *proxmox.Client
-	// Unknown names the provider's attributes whose values are not known yet.
+	// Unknown lists the provider attributes whose values are not known yet.
 	Unknown []string
-	// VMIDRange bounds the guests that may be made or changed.
+	// VMIDRange limits which guests may be created or changed.
 	VMIDRange proxmox.VMIDRange
-	// Templates is the same for the resource that makes templates, with their range;
-	// there OfTemplates is set.
+	// Templates is the provider data for the template resource. It uses the template range and has
+	// OfTemplates set.
 	Templates   *ProviderData
 	OfTemplates bool
-	// Defaults stand in for what a resource leaves out.
+	// Defaults apply to attributes that a resource omits.
 	Defaults Defaults
-	// Timeouts apply where a resource sets none.
+	// Timeouts apply if a resource sets none.
 	Timeouts Timeouts
-	// Fences are those that this run has read and performed.
+	// Fences tracks the fences that this run has read or performed.
 	Fences FenceRun
-	// Replacements are the guests that this run may replace.
+	// Replacements tracks the guests that this run may replace.
 	Replacements Replacements
-	// Volumes are what this run has planned of volumes and their users.
+	// Volumes tracks this run's plans for volumes and the disks that use them.
 	Volumes VolumeRun
 
 	reuse reuse
-	// claims are the objects that this run was planned to make.
+	// claims is the set of objects that this run plans to create.
 	claims sync.Map
-	// held are the objects that this run has read for its resources.
+	// held is the set of objects that this run has read for its resources.
 	held sync.Map
-	// perRun are the values of [PerRun], by type.
+	// perRun stores the values of [PerRun] by type.
 	perRun sync.Map
 	quorum quorum
 }
 
-// PerRun is the one value of a type that all resources of a run share, zero at first.
+// PerRun returns the single value of type T that all resources of a run share. It starts as the
+// zero value.
 func PerRun[T any](d *ProviderData) *T {
 	value, _ := d.perRun.LoadOrStore((*T)(nil), new(T))
 	return value.(*T)
 }
 
-// Claim reports whether no other resource of this run was planned to make the object.
+// Claim records that a resource plans to create the object, and reports whether it is the first in
+// this run to do so.
 func (d *ProviderData) Claim(object string) bool {
 	_, taken := d.claims.LoadOrStore(object, true)
 	return !taken
 }
 
-// Hold notes that a resource of this run has the object.
+// Hold records that a resource of this run manages the object.
 func (d *ProviderData) Hold(object string) { d.held.Store(object, true) }
 
-// IsHeld reports whether a resource of this run has the object.
+// IsHeld reports whether a resource of this run manages the object.
 func (d *ProviderData) IsHeld(object string) bool {
 	_, held := d.held.Load(object)
 	return held
 }
 
-// Defaults are the provider's defaults; an empty text means none.
+// Defaults are the provider's defaults. An empty string means no default.
 type Defaults struct {
 	Node    string
 	Storage string
 	Bridge  string
 	Pool    string
-	// ReportInherited has guests report the settings that they do not configure, too.
+	// ReportInherited makes guests also report the settings that they do not configure.
 	ReportInherited bool
 }
 
-// Timeouts bound a resource's operations.
+// Timeouts limit the duration of a resource's operations.
 type Timeouts struct {
 	Create time.Duration
 	Read   time.Duration
@@ -88,9 +89,8 @@ type Timeouts struct {
 	Delete time.Duration
 }
 
-// DefaultTimeouts bound the operations where neither the resource nor the
-// provider says anything. A clone on slow storage takes many minutes; a read
-// is a few calls.
+// DefaultTimeouts returns the timeouts that apply if neither the resource nor the provider sets
+// any. A clone on slow storage takes many minutes; a read takes only a few calls.
 func DefaultTimeouts() Timeouts {
 	return Timeouts{
 		Create: 30 * time.Minute,
@@ -100,8 +100,8 @@ func DefaultTimeouts() Timeouts {
 	}
 }
 
-// RequireVMIDRange reports whether a VMID range is configured, which whatever
-// makes guests needs, and adds the error when none is.
+// RequireVMIDRange reports whether a VMID range is configured, and adds an error if not. Creating a
+// guest requires one.
 func (d *ProviderData) RequireVMIDRange(diags *diag.Diagnostics) bool {
 	if d.VMIDRange.Configured() {
 		return true
@@ -117,8 +117,8 @@ func (d *ProviderData) RequireVMIDRange(diags *diag.Diagnostics) bool {
 const templateRangeRemedy = "The provider creates, changes and destroys templates only inside a VMID range reserved for them, separate from vmid_range. " +
 	"Set it in the provider block, for example template_range = { first = 9000, last = 9099 }, or in the environment: PROXMOX_TEMPLATE_RANGE=9000-9099."
 
-// RequireNode returns the node that a resource names, else the provider's
-// default, and adds an error at the attribute when there is neither.
+// RequireNode returns the configured node or the provider's default node. If neither is set, it
+// adds an attribute error.
 func (d *ProviderData) RequireNode(configured string, at path.Path, diags *diag.Diagnostics) string {
 	if configured != "" {
 		return configured
@@ -129,7 +129,7 @@ func (d *ProviderData) RequireNode(configured string, at path.Path, diags *diag.
 	return d.Defaults.Node
 }
 
-// client returns the client, or adds an error that says why there is none.
+// client returns the API client, or adds an error that explains why there is none.
 func (d *ProviderData) client(diags *diag.Diagnostics) *proxmox.Client {
 	if d != nil && d.Client != nil {
 		return d.Client
@@ -148,8 +148,8 @@ func (d *ProviderData) client(diags *diag.Diagnostics) *proxmox.Client {
 // OwnTimeout reads one of a resource's timeouts, such as plan.Timeouts.Create.
 type OwnTimeout func(ctx context.Context, otherwise time.Duration) (time.Duration, diag.Diagnostics)
 
-// Bounded bounds an operation by the resource's own timeout, where it has one, and
-// otherwise by the provider's. Call cancel when it has ended.
+// Bounded returns a context with the resource's own timeout, falling back to the provider's. The
+// caller must call cancel.
 func Bounded(ctx context.Context, own OwnTimeout, otherwise time.Duration, diags *diag.Diagnostics) (bounded context.Context, cancel context.CancelFunc) {
 	timeout, problems := own(ctx, otherwise)
 	diags.Append(problems...)

@@ -1,4 +1,4 @@
-// Package tfbase is what every resource, data source and action builds on: the base types, the
-// data that the provider's Configure hands them, timeouts, identities, private state, and what
-// the resources of one run know of each other.
+// Package tfbase provides the building blocks of all resources, data sources and actions: base
+// types, provider data, timeouts, identities, private state, and the state that the resources of
+// one run share.
 package tfbase

@@ -9,16 +9,16 @@ import (
 // EphemeralBase is embedded by every ephemeral resource.
 type EphemeralBase struct {
 	base
-	// Name is that of its type, without the provider's before it.
+	// Name is the type name without the provider prefix.
 	Name string
 }
 
-// Metadata names the ephemeral resource.
+// Metadata sets the ephemeral resource's type name.
 func (b *EphemeralBase) Metadata(_ context.Context, req ephemeral.MetadataRequest, resp *ephemeral.MetadataResponse) {
 	resp.TypeName = req.ProviderTypeName + "_" + b.Name
 }
 
-// Configure keeps the provider's data.
+// Configure stores the provider data.
 func (b *EphemeralBase) Configure(_ context.Context, req ephemeral.ConfigureRequest, resp *ephemeral.ConfigureResponse) {
 	b.Data = providerData(req.ProviderData, &resp.Diagnostics)
 }

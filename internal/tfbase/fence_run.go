@@ -6,18 +6,16 @@ import (
 	"terraform-provider-proxmox/internal/fencing"
 )
 
-// FenceRun is what one run of the provider knows of its fences, by what they
-// fence. The CLI hands a fence that replaces another one nothing of what that one
-// has taken: one of the same target, since the earlier attempt failed when it had
-// begun, finds stopped what it has to bring back one day.
+// FenceRun tracks the fences of one provider run by target. When a fence is replaced, the CLI does
+// not pass the old state to the new fence. A new fence for the same target, such as the retry of an
+// attempt that failed partway, finds guests already stopped that it must restore later.
 type FenceRun struct {
 	mu        sync.Mutex
 	seen      map[string]fencing.Before
 	performed map[string]bool
 }
 
-// Saw notes what a fence in state has taken. Of several that share a target none
-// makes forgotten what another one has taken.
+// Saw records what a fence in the state has taken down. Records for the same target are merged.
 func (r *FenceRun) Saw(target string, before fencing.Before) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -27,14 +25,14 @@ func (r *FenceRun) Saw(target string, before fencing.Before) {
 	r.seen[target] = r.seen[target].With(before)
 }
 
-// Seen is what a fence in state has taken from the same target.
+// Seen returns what the fences in the state have taken down on the target.
 func (r *FenceRun) Seen(target string) fencing.Before {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.seen[target]
 }
 
-// Performed notes that a target was fenced in this run.
+// Performed records that the target was fenced in this run.
 func (r *FenceRun) Performed(target string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -44,8 +42,8 @@ func (r *FenceRun) Performed(target string) {
 	r.performed[target] = true
 }
 
-// WasPerformed reports whether a target was fenced in this run: what it replaces
-// is not to lift that again.
+// WasPerformed reports whether the target was fenced in this run. If so, destroying the replaced
+// fence must not lift the new one.
 func (r *FenceRun) WasPerformed(target string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -8,8 +8,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Two fences may have one target, and the later one finds stopped what the earlier
-// one has taken.
+// Two fences may share a target. The later one finds the guests that the earlier one stopped
+// already down.
 func TestFenceRunForgetsNothing(t *testing.T) {
 	t.Parallel()
 	took := fencing.Before{Guests: []fencing.Guest{{Kind: guestconfig.KindVM, VMID: 101}}, LinksUp: []string{}}

@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
-// SetIdentity writes the identity of a resource, which Terraform 1.12 and newer
-// keep beside its state. Other CLIs have none, for which it is nil.
+// SetIdentity sets a resource's identity, which Terraform 1.12 and later store with the state. With
+// other CLIs identity is nil and nothing is set.
 func SetIdentity(ctx context.Context, identity *tfsdk.ResourceIdentity, values map[string]attr.Value, diags *diag.Diagnostics) {
 	if identity == nil {
 		return
@@ -21,8 +21,7 @@ func SetIdentity(ctx context.Context, identity *tfsdk.ResourceIdentity, values m
 	}
 }
 
-// IdentityText is a text of an identity that an import names, "" where it names
-// none.
+// IdentityText returns a string attribute of an import's identity, or "" if it is not set.
 func IdentityText(ctx context.Context, identity *tfsdk.ResourceIdentity, name string, diags *diag.Diagnostics) string {
 	if identity == nil {
 		return ""

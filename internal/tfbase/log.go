@@ -6,8 +6,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-log/tflog"
 )
 
-// Log passes the client's events on to Terraform's log, at debug level. The
-// client has taken the secrets out.
+// Log forwards the client's events to Terraform's log at debug level. The client has already
+// redacted secrets.
 func Log(ctx context.Context, msg string, fields map[string]any) {
 	tflog.Debug(ctx, msg, fields)
 }

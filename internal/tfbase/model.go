@@ -14,15 +14,15 @@ type Source interface {
 	Get(ctx context.Context, target any) diag.Diagnostics
 }
 
-// Get reads a model.
+// Get decodes a source into a model.
 func Get[M any](ctx context.Context, from Source, diags *diag.Diagnostics) M {
 	var model M
 	diags.Append(from.Get(ctx, &model)...)
 	return model
 }
 
-// Begin returns the model that an operation works on, and the client. That is nil after
-// any error, an earlier one too.
+// Begin returns the model for an operation and the API client. The client is nil if diags contains
+// any error, including an earlier one.
 func Begin[M any](ctx context.Context, data *ProviderData, from Source, diags *diag.Diagnostics) (M, *proxmox.Client) {
 	model := Get[M](ctx, from, diags)
 	client := data.client(diags)
@@ -32,7 +32,7 @@ func Begin[M any](ctx context.Context, data *ProviderData, from Source, diags *d
 	return model, client
 }
 
-// TextOrNull is a text as a value, null where it is empty.
+// TextOrNull converts a string to a value, which is null if the string is empty.
 func TextOrNull(text string) types.String {
 	if text == "" {
 		return types.StringNull()

@@ -13,13 +13,12 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// contentNames are what users call the kinds of content of a storage.
+// contentNames maps storage content types to their display names.
 var contentNames = map[string]string{
 	"images": "disk images", "iso": "ISO images", "rootdir": "container volumes", "vztmpl": "container templates", "import": "images for import",
 }
 
-// CheckNode checks that a node exists and is online, and adds an error at the
-// attribute if not.
+// CheckNode reports whether a node exists and is online, and adds an attribute error if not.
 func CheckNode(ctx context.Context, client *proxmox.Client, node string, at path.Path, diags *diag.Diagnostics) bool {
 	nodes, err := client.View.Nodes(ctx)
 	if err != nil {
@@ -42,8 +41,8 @@ func CheckNode(ctx context.Context, client *proxmox.Client, node string, at path
 	return false
 }
 
-// FindStorage finds a storage that a node can use for a kind of content, and adds an error
-// at the attribute if it cannot. Of one that this run makes only the name is known.
+// FindStorage returns the named storage if the node can use it for the content type, and otherwise
+// adds an attribute error. For a storage that this run creates, only the name is set.
 func FindStorage(ctx context.Context, client *proxmox.Client, storages []proxmox.NodeStorage, node, name, content string, at path.Path, diags *diag.Diagnostics) (proxmox.NodeStorage, bool) {
 	var summary, detail string
 	i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == name })
@@ -70,9 +69,9 @@ func FindStorage(ctx context.Context, client *proxmox.Client, storages []proxmox
 	return proxmox.NodeStorage{}, false
 }
 
-// WhyNotEnabled says why a storage is not enabled on a node, as what follows "it
-// is": a node's own list does not tell. Where the cluster's does not either, it
-// says so.
+// WhyNotEnabled returns the reason a storage is not enabled on a node, as a phrase to follow "it
+// is". The node's storage list does not include the reason, so it reads the cluster's. If that
+// fails, it names both possible reasons.
 func WhyNotEnabled(ctx context.Context, client *proxmox.Client, storage string) string {
 	configs, err := client.View.StorageConfigs(ctx)
 	i := slices.IndexFunc(configs, func(c proxmox.StorageConfig) bool { return c.Storage == storage })

@@ -17,8 +17,8 @@ type PrivateWriter interface {
 	SetKey(ctx context.Context, key string, value []byte) diag.Diagnostics
 }
 
-// GetPrivate reads a key of private state into a value of its own type. A key
-// that was never set gives the type's zero value and false.
+// GetPrivate decodes a key of private state. If the key is not set, it returns the zero value and
+// false.
 func GetPrivate[T any](ctx context.Context, from PrivateReader, key string, diags *diag.Diagnostics) (T, bool) {
 	var value T
 	raw, problems := from.GetKey(ctx, key)
@@ -35,8 +35,8 @@ func GetPrivate[T any](ctx context.Context, from PrivateReader, key string, diag
 	return value, true
 }
 
-// SetPrivate writes a value under a key of private state. Private state is
-// stored unencrypted beside the state: no secret may go there.
+// SetPrivate stores a value under a key of private state. Private state is stored unencrypted with
+// the state, so it must not contain secrets.
 func SetPrivate(ctx context.Context, to PrivateWriter, key string, value any, diags *diag.Diagnostics) {
 	raw, err := json.Marshal(value)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// private is private state as the framework keeps it: JSON by key.
+// private mimics the framework's private state: JSON by key.
 type private map[string][]byte
 
 func (p private) GetKey(_ context.Context, key string) ([]byte, diag.Diagnostics) {

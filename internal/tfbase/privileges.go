@@ -12,22 +12,22 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// Use is what a plan needs the token for.
+// Use describes a planned operation for which the token needs privileges.
 type Use struct {
 	// Capability is a name in [privileges.Capabilities].
 	Capability string
-	// Action is what is planned, in the infinitive.
+	// Action is the planned operation, as an infinitive phrase.
 	Action string
-	// Scope names the objects that are known. A guest that does not exist yet is
-	// left out: what the token may do with it is told by its pool alone.
+	// Scope lists the known objects. A guest that does not exist yet is omitted, because only its
+	// pool determines the token's privileges on it.
 	Scope privileges.Scope
-	// Spare tells needs that this plan does not have. It may be nil.
+	// Spare reports whether a need does not apply to this plan. It may be nil.
 	Spare func(privileges.Need) bool
 }
 
-// Check refuses a plan for which the token certainly lacks a privilege, and
-// names all that is missing at once. What is held on some objects only is left to
-// Proxmox VE. The privileges are read once for all plans of a run.
+// Check fails the plan if the token definitely lacks a privilege, and lists all missing privileges
+// at once. Privileges granted on only some objects are left for Proxmox VE to check. Privileges are
+// read once per run.
 func (u Use) Check(ctx context.Context, client *proxmox.Client, diags *diag.Diagnostics) bool {
 	held, lacks, err := u.lacks(ctx, client)
 	if err != nil {
@@ -37,8 +37,8 @@ func (u Use) Check(ctx context.Context, client *proxmox.Client, diags *diag.Diag
 	return !explain.AddLacks(diags, u.Action, held, lacks)
 }
 
-// lacks are the privileges that are not held, or not surely, beside those that
-// are held.
+// lacks returns the token's permissions and the required privileges that are missing or cannot be
+// confirmed.
 func (u Use) lacks(ctx context.Context, client *proxmox.Client) (proxmox.Permissions, []privileges.Lack, error) {
 	capability, known := privileges.CapabilityOf(u.Capability)
 	if !known {
@@ -59,7 +59,7 @@ func (u Use) lacks(ctx context.Context, client *proxmox.Client) (proxmox.Permiss
 	}
 	_, lacks := privileges.Check(held, capability, u.Scope, version)
 	if pools := u.Scope["pool"]; len(pools) > 0 {
-		// A guest has what its pool has, and so has the one that replaces it.
+		// A guest inherits the privileges on its pool, and so does its replacement.
 		for i := range lacks {
 			if lacks[i].Need.Object() == "vmid" {
 				lacks[i].Path = "/pool/" + pools[0]

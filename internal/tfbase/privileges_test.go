@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 )
 
-// A name that is not in the table must not pass for one that needs nothing.
+// An unknown capability must not be treated as one that needs no privileges.
 func TestUseOfNoCapability(t *testing.T) {
 	t.Parallel()
 	var diags diag.Diagnostics

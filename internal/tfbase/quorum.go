@@ -10,11 +10,11 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// quorum remembers that the warning about it was given: once a run is enough.
+// quorum limits the quorum warning to once per run.
 type quorum struct{ once sync.Once }
 
-// KeepsState reports, where a resource is read, that no node has quorum which could
-// tell how it is: its state is to be left as it was. That is warned of once in a run.
+// KeepsState reports whether a Read must leave the state unchanged because no reachable node has
+// quorum. It warns once per run.
 func (d *ProviderData) KeepsState(ctx context.Context, diags *diag.Diagnostics) bool {
 	err := d.Client.View.CheckQuorum(ctx)
 	if err == nil {
@@ -26,16 +26,16 @@ func (d *ProviderData) KeepsState(ctx context.Context, diags *diag.Diagnostics) 
 	return true
 }
 
-// RequireQuorum reports whether a node has quorum, so that what is planned can be
-// done, and adds the error where none has.
+// RequireQuorum reports whether a node has quorum, which every change requires, and adds an error
+// if not.
 func (d *ProviderData) RequireQuorum(ctx context.Context, diags *diag.Diagnostics) bool {
 	err := d.Client.View.CheckQuorum(ctx)
 	explain.AddError(diags, "change anything", err)
 	return err == nil
 }
 
-// MayChange is [ProviderData.RequireQuorum] for a plan as it stands, a destruction too. It
-// asks nothing where nothing changes, or the cluster cannot be asked yet.
+// MayChange calls [ProviderData.RequireQuorum] for any plan with changes, including a destroy. It
+// makes no request if nothing changes or the client is not available yet.
 func (b *ResourceBase) MayChange(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) bool {
 	if !b.Ready() || resp.Plan.Raw.Equal(req.State.Raw) {
 		return true

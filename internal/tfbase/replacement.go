@@ -12,41 +12,43 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/computed"
 )
 
-// PVE deletes a guest's firewall, ACL lines, snapshots and place in HA rules with the guest.
-// Where the new guest has the same id, the configuration of those resources does not change,
-// and the CLI would skip them. But it plans and applies a guest before what refers to it, in
-// the same provider process. So the guest notes its replacement, once when it is planned and
-// again in the process that destroys it, and its dependants plan an update that restores them.
+// PVE deletes a guest's firewall, ACL entries, snapshots and HA rule memberships with the guest. If
+// the new guest has the same VMID, the configuration of those resources does not change, and the
+// CLI would skip them. However, it plans and applies a guest before its dependents, in the same
+// provider process. So the guest records its replacement, once when it is planned and again in the
+// process that destroys it, and its dependents plan an update that restores them.
 //
-// It is an update and no replacement, so that nothing is destroyed before a guest whose
-// creation fails, as it does with a fixed id and create_before_destroy.
+// They plan an update rather than a replacement so that nothing is destroyed ahead of a guest whose
+// creation fails, as it does with a fixed VMID and create_before_destroy.
 
-// Reapply is the attribute by which a dependant plans that update. It is null in every state.
+// Reapply is the attribute through which a dependent plans that update. It is always null in the
+// state.
 const Reapply = "reapply"
 
-// ReapplyAttribute describes [Reapply].
+// ReapplyAttribute returns the schema of [Reapply].
 func ReapplyAttribute() schema.Attribute {
 	return computed.Bool("Always null in the state. A plan shows it as `(known after apply)` when a guest that this resource refers to may be replaced: " +
 		"Proxmox VE deletes what refers to a guest with the guest, and the update restores it.")
 }
 
-// replacedGuest is what the client's view, which templates share, calls the id of such a guest.
+// replacedGuest is the kind under which replaced VMIDs are recorded in the client's view, which
+// templates share.
 const replacedGuest = "replaced guest"
 
-// NoteReplaced notes that this run replaces or destroys the guest of an id.
+// NoteReplaced records that this run replaces or destroys a guest.
 func (d *ProviderData) NoteReplaced(vmid int) {
 	d.Client.View.Expect(replacedGuest, strconv.Itoa(vmid))
 }
 
-// IsReplaced reports whether this run replaces or destroys one of the guests. It makes no call.
+// IsReplaced reports whether this run replaces or destroys any of the guests. It makes no API call.
 func (b *ResourceBase) IsReplaced(vmids ...int) bool {
 	return b.Ready() && slices.ContainsFunc(vmids, func(vmid int) bool {
 		return b.Data.Client.View.Expects(replacedGuest, strconv.Itoa(vmid), "")
 	})
 }
 
-// NoteDestroyed notes that the plan destroys a resource, by its type and import id. The CLI
-// plans that before the destruction of a guest which it refers to.
+// NoteDestroyed records that the plan destroys a resource, identified by type and import ID. The
+// CLI plans this before it plans to destroy a guest that the resource refers to.
 func (b *ResourceBase) NoteDestroyed(resourceType, id string) {
 	if b.Ready() {
 		b.Data.Client.View.Expect("destroyed "+resourceType, id)
@@ -58,8 +60,8 @@ func (d *ProviderData) IsDestroyed(resourceType, id string) bool {
 	return d.Client.View.Expects("destroyed "+resourceType, id, "")
 }
 
-// AddDeferredWarnings adds the warnings of [Replacements.Defer]. Call it in the plan of a
-// resource that has a state.
+// AddDeferredWarnings adds the warnings saved by [Replacements.Defer]. Call it when planning a
+// resource that has a prior state.
 func (b *ResourceBase) AddDeferredWarnings(diags *diag.Diagnostics) {
 	if !b.Ready() {
 		return
@@ -80,21 +82,21 @@ type ManagedGuest struct {
 	Purge bool
 }
 
-// Replacements finds the guest that a new one replaces, which the CLI does not send with the
-// plan of the new one.
+// Replacements finds the guest that a new guest replaces. The CLI does not send the old guest when
+// it plans the new one.
 type Replacements struct {
 	mu     sync.Mutex
 	guests map[int]ManagedGuest
-	// unplanned are the guests that were refreshed and not planned with their state since.
-	// Only tainted guests stay so for more than a moment.
+	// unplanned is the set of guests that were refreshed but not yet planned with their prior
+	// state. Only tainted guests stay in it for long.
 	unplanned map[int]bool
 	deferred  diag.Diagnostics
 }
 
-// Refreshed notes a guest that is read.
+// Refreshed records a guest that was refreshed.
 func (r *Replacements) Refreshed(guest ManagedGuest) { r.note(guest, true) }
 
-// Planned notes a guest that is planned with its state.
+// Planned records a guest that was planned with its prior state.
 func (r *Replacements) Planned(guest ManagedGuest) { r.note(guest, false) }
 
 func (r *Replacements) note(guest ManagedGuest, unplanned bool) {
@@ -110,7 +112,7 @@ func (r *Replacements) note(guest ManagedGuest, unplanned bool) {
 	}
 }
 
-// Take returns a guest that was noted, and forgets it: what goes with a guest is told once.
+// Take removes and returns a recorded guest, so that what is deleted with it is reported only once.
 func (r *Replacements) Take(vmid int) (ManagedGuest, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -120,7 +122,7 @@ func (r *Replacements) Take(vmid int) (ManagedGuest, bool) {
 	return guest, noted
 }
 
-// Unplanned are the guests that may be tainted, by rising id.
+// Unplanned returns the guests that may be tainted, sorted by VMID.
 func (r *Replacements) Unplanned() []ManagedGuest {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -132,8 +134,8 @@ func (r *Replacements) Unplanned() []ManagedGuest {
 	return guests
 }
 
-// Defer keeps warnings for the plan of a later resource. With -replace and replace_triggered_by
-// only the second plan of a guest shows that it is replaced, and the CLI drops its warnings.
+// Defer saves warnings for the plan of a later resource. With -replace and replace_triggered_by,
+// only a guest's second plan shows that it is replaced, and the CLI drops that plan's warnings.
 func (r *Replacements) Defer(warnings diag.Diagnostics) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

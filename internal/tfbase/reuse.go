@@ -9,16 +9,15 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 )
 
-// reuse remembers that the warning about ids was given: once a run is enough.
+// reuse limits the VMID reuse warning to once per run.
 type reuse struct{ once sync.Once }
 
-// WarnReuse warns, once in a run, where an id may come back after its guest is
-// gone. Call it when a guest is planned to be made without an id of its own. Who gives
-// a guest a pool of its own has chosen not to have defaults.pool, and need not hear of it
-// at every run.
+// WarnReuse warns, once per run, if the VMID of a destroyed guest may be reused. Call it when
+// planning to create a guest without an explicit VMID. If the guest sets its own pool and
+// defaults.pool is unset, that is treated as a deliberate choice and there is no warning.
 func (d *ProviderData) WarnReuse(ctx context.Context, ownPool bool, diags *diag.Diagnostics) {
 	if d.OfTemplates {
-		return // Theirs are.
+		return // Template VMIDs are meant to be reused.
 	}
 	if d.Client == nil || ownPool && d.Defaults.Pool == "" {
 		return
@@ -26,9 +25,9 @@ func (d *ProviderData) WarnReuse(ctx context.Context, ownPool bool, diags *diag.
 	d.reuse.once.Do(func() {
 		if d.Defaults.Pool == "" {
 			diags.AddWarning("VMIDs of destroyed guests may be reused",
-				"Without defaults.pool, used VMIDs are not recorded: when the guest with the highest id is destroyed, the next guest gets that id, and "+
-					"anything still aimed at the old guest (a backup, a monitor, an operator's command) hits the new one. "+
-					"Set defaults.pool to a pool, which proxmox_connection can create: ids are then reserved in it.")
+				"Without defaults.pool, used VMIDs are not recorded: when the guest with the highest VMID is destroyed, the next guest "+
+					"gets that VMID, and anything that still targets the old guest (a backup, a monitor, an operator's command) "+
+					"affects the new one. Set defaults.pool to a pool, which proxmox_connection can create. VMIDs are then reserved in it.")
 			return
 		}
 		d.warnNoLedger(ctx, diags)
@@ -39,12 +38,13 @@ func (d *ProviderData) warnNoLedger(ctx context.Context, diags *diag.Diagnostics
 	ledger := Use{Capability: "id-ledger", Scope: privileges.Scope{"pool": {d.Defaults.Pool}}}
 	_, lacks, err := ledger.lacks(ctx, d.Client)
 	if err != nil {
-		return // What follows asks the same, and says so.
+		return // The privilege check that follows reports the same error.
 	}
 	for _, lack := range lacks {
 		if lack.Proof == privileges.Missing {
 			diags.AddWarning("VMIDs of destroyed guests may be reused",
-				"Ids are reserved in the pool of defaults.pool, for which the API token lacks "+lack.String()+". Without it the next guest may get the id of one that was destroyed. Grant it with propagation to nested pools.")
+				"VMIDs are reserved in the pool set in defaults.pool, but the API token lacks "+lack.String()+". Without it, the next guest may get the VMID of a "+
+					"destroyed one. Grant it with propagation to nested pools.")
 			return
 		}
 	}

@@ -12,31 +12,34 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// VolumeRun is what the plans of one run have said of volumes. Terraform plans each resource on
-// its own and in no fixed order, so of two plans that conflict the second one reports it.
+// VolumeRun tracks what the plans of one run do with volumes. Terraform plans each resource
+// separately and in no fixed order, so the second of two conflicting plans reports the conflict.
 type VolumeRun struct {
 	mu sync.Mutex
-	// deleted are the volume ids that are to be deleted, kept those that a VM which stays names.
+	// deleted is the set of volume IDs to be deleted; kept is the set that a remaining VM refers
+	// to.
 	deleted, kept map[string]bool
 	claims        map[string]VolumeClaim
-	// created are the volumes that are to be created, by name; waiting the disks that want one.
+	// created contains the volumes to be created, by name; waiting is the set of disks that need
+	// one.
 	created   map[string]NewVolume
 	waiting   map[string]bool
 	destroyed map[int]bool
 	holders   map[int]*sync.Mutex
 }
 
-// VolumeClaim is a disk that is configured with a volume, or a volume with a name.
+// VolumeClaim is a disk's claim on a volume, or a volume's claim on a name.
 type VolumeClaim struct {
-	// By names the disk or the volume.
+	// By identifies the claiming disk or volume.
 	By string
-	// Held is set where it has what it claims already.
+	// Held is set if the claimant already has what it claims.
 	Held bool
 }
 
-// NewVolume is a volume whose id is not known until it is created.
+// NewVolume is a volume whose ID is not known until it is created.
 type NewVolume struct {
-	// Node is the only node that can reach it; "" where all can, or that is not known.
+	// Node is the only node with access to the volume, or "" if all nodes have access or it is
+	// unknown.
 	Node string
 }
 
@@ -50,34 +53,35 @@ func (r *VolumeRun) lock() (unlock func()) {
 	return r.mu.Unlock
 }
 
-// Delete notes that a volume is to be deleted, and reports whether a VM that stays names it.
+// Delete records that a volume is to be deleted, and reports whether a remaining VM refers to it.
 func (r *VolumeRun) Delete(volid string) (kept bool) {
 	defer r.lock()()
 	r.deleted[volid] = true
 	return r.kept[volid]
 }
 
-// Keep notes that a VM which names a volume stays, and reports whether the volume is to be deleted.
+// Keep records that a remaining VM refers to a volume, and reports whether the volume is to be
+// deleted.
 func (r *VolumeRun) Keep(volid string) (deleted bool) {
 	defer r.lock()()
 	r.kept[volid] = true
 	return r.deleted[volid]
 }
 
-// Destroy notes that a VM is to be destroyed.
+// Destroy records that a VM is to be destroyed.
 func (r *VolumeRun) Destroy(vmid int) {
 	defer r.lock()()
 	r.destroyed[vmid] = true
 }
 
-// Destroys reports whether a VM is to be destroyed, as far as it has been planned.
+// Destroys reports whether the plans so far destroy a VM.
 func (r *VolumeRun) Destroys(vmid int) bool {
 	defer r.lock()()
 	return r.destroyed[vmid]
 }
 
-// Claim notes who is to have a volume or a name. It returns who else is to have it, unless both
-// have it already; "" for nobody.
+// Claim records a claim on a volume or a name. It returns the conflicting claimant, or "" if there
+// is none or both already have the object.
 func (r *VolumeRun) Claim(object string, claim VolumeClaim) (other string) {
 	defer r.lock()()
 	first, taken := r.claims[object]
@@ -90,21 +94,21 @@ func (r *VolumeRun) Claim(object string, claim VolumeClaim) (other string) {
 	return first.By
 }
 
-// Create notes that a volume is to be created.
+// Create records that a volume is to be created.
 func (r *VolumeRun) Create(name string, volume NewVolume) {
 	defer r.lock()()
 	r.created[name] = volume
 }
 
-// Await notes that a disk is to have a volume whose id is not known yet. It returns the volumes
-// that this may be, since Terraform has planned a disk's volume before it, and all such disks.
+// Await records that a disk uses a volume whose ID is not known yet. It returns the candidate
+// volumes (Terraform plans a volume before the disk that uses it) and all such disks.
 func (r *VolumeRun) Await(disk string) (volumes []NewVolume, disks []string) {
 	defer r.lock()()
 	r.waiting[disk] = true
 	return slices.Collect(maps.Values(r.created)), slices.Sorted(maps.Keys(r.waiting))
 }
 
-// LockHolder keeps other volumes of the same holder from changing it until unlock is called.
+// LockHolder prevents other volumes of the same holder from changing it until unlock is called.
 func (r *VolumeRun) LockHolder(vmid int) (unlock func()) {
 	release := r.lock()
 	if r.holders[vmid] == nil {
@@ -116,8 +120,8 @@ func (r *VolumeRun) LockHolder(vmid int) (unlock func()) {
 	return holder.Unlock
 }
 
-// UseOfVolume is what attaching another guest's volume needs. Datastore.Allocate on its storage
-// stands in for all of it.
+// UseOfVolume returns the privileges needed to attach another guest's volume. Datastore.Allocate on
+// the volume's storage replaces all of them except those on the VM itself.
 func UseOfVolume(ctx context.Context, client *proxmox.Client, volid string) Use {
 	storage, _, _ := codec.SplitVolID(volid)
 	held, err := client.View.Permissions(ctx)

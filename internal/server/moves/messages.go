@@ -10,12 +10,12 @@ import (
 )
 
 const (
-	// unknownID stands in an import block where the old state does not tell the id.
+	// unknownID is the placeholder in an import block if the old state does not contain the ID.
 	unknownID = "<id>"
-	ifGone    = "If the object of the old state is gone, run `terraform state rm` with the old address, and the next apply creates a new one."
+	ifGone    = "If the object in the old state no longer exists, run `terraform state rm` with the old address; the next apply then creates a new one."
 )
 
-// failure is an error that names the move and the cause.
+// failure returns an error diagnostic that names the move and the cause.
 func (m move) failure(cause, detail string) *tfprotov6.Diagnostic {
 	subject := m.From
 	if id := strings.TrimPrefix(m.ID, "adopt:"); id != "" && id != unknownID {
@@ -24,7 +24,7 @@ func (m move) failure(cause, detail string) *tfprotov6.Diagnostic {
 	return &tfprotov6.Diagnostic{Severity: tfprotov6.DiagnosticSeverityError, Summary: "Cannot move " + subject + ": " + cause, Detail: detail}
 }
 
-// refusal is a failure with the blocks to write instead of the moved block.
+// refusal returns a failure that includes the blocks to write instead of the moved block.
 func (m move) refusal(cause, detail string) *tfprotov6.Diagnostic {
 	detail += " Replace the moved block with:\n\n" + removedBlock(m.From)
 	if m.ID != "" {
@@ -33,7 +33,7 @@ func (m move) refusal(cause, detail string) *tfprotov6.Diagnostic {
 	return m.failure(cause, detail)
 }
 
-// explain says of the errors of an import that they are a move's.
+// explain rewrites import errors as errors of the move.
 func (m move) explain(diagnostics []*tfprotov6.Diagnostic) []*tfprotov6.Diagnostic {
 	for i, each := range diagnostics {
 		if isError(each) {
@@ -44,7 +44,7 @@ func (m move) explain(diagnostics []*tfprotov6.Diagnostic) []*tfprotov6.Diagnost
 	return diagnostics
 }
 
-// The blocks are indented, which keeps the CLI from wrapping their lines.
+// The blocks are indented so that the CLI does not wrap their lines.
 func removedBlock(typeName string) string {
 	return fmt.Sprintf("  removed {\n    from = %s.<name>\n    lifecycle {\n      destroy = false\n    }\n  }", typeName)
 }
@@ -53,7 +53,8 @@ func importBlock(typeName, id string) string {
 	return fmt.Sprintf("  import {\n    to = %s.<name>\n    id = %q\n  }", typeName, id)
 }
 
-// warnOfInlineACLs names the acl blocks of a user or a group: one moved block makes one resource.
+// warnOfInlineACLs warns about the acl blocks of a user or group, because one moved block yields
+// only one resource.
 func warnOfInlineACLs(m move, old oldState) []*tfprotov6.Diagnostic {
 	principal, has := map[string]string{"proxmox_user": m.ID, "proxmox_group": "@" + m.ID}[m.To]
 	var blocks []string

@@ -11,14 +11,14 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 )
 
-// move is what is known of a resource between its move and its refresh.
+// move is the record of a resource between its move and its refresh.
 type move struct {
-	// From and To are the types' names.
+	// From and To are the resource type names.
 	From string `json:"from"`
 	To   string `json:"to"`
-	// ID is the import id.
+	// ID is the import ID.
 	ID string `json:"id"`
-	// VMID, Name and MACs are those of a guest, as far as the old state has them.
+	// VMID, Name and MACs identify a guest, if the old state has them.
 	VMID string   `json:"vmid,omitempty"`
 	Name string   `json:"name,omitempty"`
 	MACs []string `json:"macs,omitempty"`
@@ -26,7 +26,7 @@ type move struct {
 	secret string
 }
 
-// privateMove is the key of a move in private state, which has the plugin framework's format.
+// privateMove is the key of a move in private state, which uses the plugin framework's format.
 const privateMove = "pending_move"
 
 func (m move) private() ([]byte, error) {
@@ -47,13 +47,13 @@ func pendingMove(private []byte) (move, bool) {
 	return m, ok
 }
 
-// planMove finds what an old state becomes, or the error that says what to write instead.
+// planMove returns the move for an old state, or an error that explains what to write instead.
 func planMove(from, to string, old oldState) (move, *tfprotov6.Diagnostic) {
 	src, known := sourceOf(from)
 	m := move{From: from, To: src.to}
 	if !known {
 		m.To, m.ID = to, unknownID
-		return m, m.refusal("this provider cannot read the state of that type", "Where "+to+" stands for the same object, import it.")
+		return m, m.refusal("this provider cannot read the state of that type", "If "+to+" manages the same object, import it.")
 	}
 	if src.id != nil {
 		m.ID = src.id(old)
@@ -77,7 +77,7 @@ func planMove(from, to string, old oldState) (move, *tfprotov6.Diagnostic) {
 	case to != src.to:
 		return m, m.failure("it cannot become a "+to, "Change the moved block and the resource to the type "+src.to+".")
 	case src.guest != nil && m.Name == "" && len(m.MACs) == 0:
-		return m, m.refusal("its state has neither a name nor a MAC address", "Nothing proves that guest "+m.VMID+" is still the same one. If it is, import it.")
+		return m, m.refusal("its state has neither a name nor a MAC address", "The provider cannot verify that guest "+m.VMID+" is still the same one. If it is, import it.")
 	}
 	if src.secret != nil {
 		m.secret = src.secret(old)
@@ -85,8 +85,8 @@ func planMove(from, to string, old oldState) (move, *tfprotov6.Diagnostic) {
 	return m, nil
 }
 
-// check returns an error unless a state that was just imported is that of the object that was
-// moved. Proxmox VE gives the id of a destroyed guest to the next new one.
+// check returns an error unless the imported state belongs to the object that was moved. Proxmox VE
+// reuses the VMIDs of destroyed guests.
 func (m move) check(state tftypes.Value) *tfprotov6.Diagnostic {
 	if state.IsNull() {
 		return m.failure("it does not exist in Proxmox VE", "Check the provider's endpoint and the token's privileges. "+ifGone)
@@ -104,17 +104,19 @@ func (m move) check(state tftypes.Value) *tfprotov6.Diagnostic {
 		macs = append(macs, strings.ToUpper(text(members(device)["mac"])))
 	}
 	slices.Sort(macs)
-	// Network devices come and go, and an old state may have those inside the guest too: one in common is proof.
+	// Network devices can be added and removed, and an old state may also list interfaces inside
+	// the guest, so one common address is enough.
 	sameMAC := len(m.MACs) == 0 || slices.ContainsFunc(macs, func(mac string) bool { return slices.Contains(m.MACs, mac) })
 	if sameMAC && (m.Name == "" || strings.EqualFold(m.Name, name)) {
 		return nil
 	}
 	return m.refusal("the VMID belongs to another guest", fmt.Sprintf(
-		"The old state has the name %q and the MAC addresses %v. Guest %s has the name %q and the MAC addresses %v. It was not changed.\n\n%s "+
-			"If it is the same guest and was changed by hand, import it.", m.Name, m.MACs, m.VMID, name, macs, ifGone))
+		"The old state has the name %q and the MAC addresses %v. Guest %s has the name %q and the MAC addresses %v. It was not "+
+			"changed.\n\n%s If it is the same guest and was changed manually, import it.", m.Name, m.MACs, m.VMID, name, macs, ifGone))
 }
 
-// members are the attributes of an object or the elements of a map; none for anything else.
+// members returns the attributes of an object or the elements of a map, and nil for any other
+// value.
 func members(value tftypes.Value) map[string]tftypes.Value {
 	var all map[string]tftypes.Value
 	if value.IsNull() || value.As(&all) != nil {
@@ -123,7 +125,7 @@ func members(value tftypes.Value) map[string]tftypes.Value {
 	return all
 }
 
-// text is a string's value, and "" for anything else.
+// text returns the value of a string, and "" for any other value.
 func text(value tftypes.Value) string {
 	var s string
 	if value.IsNull() || value.As(&s) != nil {

@@ -1,5 +1,4 @@
-// Package explain is the one place that turns the API client's errors into diagnostics with a
-// cause and a remedy.
+// Package explain converts all errors of the API client into diagnostics with a cause and a remedy.
 package explain
 
 import (
@@ -9,10 +8,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 )
 
-// AddError turns an error of the client into a diagnostic that says what could
-// not be done, why, and what to do about it. The action is what was tried, in
-// the infinitive: `clone template 9000`. What more there is to say of it ends the
-// detail. It does nothing without an error.
+// AddError adds a diagnostic for a client error that states what failed, why, and how to fix it.
+// The action is the attempted operation as an infinitive phrase: `clone template 9000`. Any further
+// paragraphs are appended to the detail. It does nothing if err is nil.
 func AddError(diags *diag.Diagnostics, action string, err error, more ...string) {
 	if err == nil {
 		return
@@ -21,7 +19,7 @@ func AddError(diags *diag.Diagnostics, action string, err error, more ...string)
 	diags.AddError(summary, strings.Join(append([]string{detail}, more...), "\n\n"))
 }
 
-// AddAttributeError is [AddError] for what one attribute is the reason of.
+// AddAttributeError is like [AddError] for an error caused by one attribute.
 func AddAttributeError(diags *diag.Diagnostics, at path.Path, action string, err error) {
 	if err == nil {
 		return
@@ -30,7 +28,7 @@ func AddAttributeError(diags *diag.Diagnostics, at path.Path, action string, err
 	diags.AddAttributeError(at, summary, detail)
 }
 
-// AddWarning is [AddError] for what does not stop the operation.
+// AddWarning is like [AddError] for an error that does not stop the operation.
 func AddWarning(diags *diag.Diagnostics, action string, err error) {
 	if err == nil {
 		return
@@ -39,8 +37,8 @@ func AddWarning(diags *diag.Diagnostics, action string, err error) {
 	diags.AddWarning(summary, detail)
 }
 
-// describe renders an error: what failed and the cause in one line, then the
-// client's own words and the way out.
+// describe formats an error. The summary has the action and the cause; the detail has the client's
+// message and the remedy.
 func describe(action string, err error) (summary, detail string) {
 	e := explain(err)
 	summary = "Cannot " + action

@@ -19,7 +19,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// said is an answer of PVE with a text of its own.
+// said returns a PVE error response with the given message.
 func said(status int, text string) error {
 	return &apierrors.Error{Status: status, Reason: text, Message: text, Method: "GET", Path: "/nodes/pve1/qemu/20000/config"}
 }

@@ -14,19 +14,18 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// explanation is what a user needs to know of an error.
+// explanation is the user-facing description of an error.
 type explanation struct {
-	// cause is the reason in a few words, for the summary.
+	// cause is a short reason for the summary.
 	cause string
-	// said is what the client or PVE says about it; the error's own text when
-	// it is empty.
+	// said is the message from the client or PVE. It defaults to the error's text.
 	said string
-	// remedy says what to do, and may be empty.
+	// remedy tells the user what to do. It may be empty.
 	remedy string
 }
 
-// explain finds the cause of an error. The first that matches is the most
-// particular one.
+// explain returns the first explanation that matches an error. The matchers are ordered from most
+// to least specific.
 func explain(err error) explanation {
 	for _, find := range []func(error) (explanation, bool){
 		fence, ownership, foreignVolume, creation, keptLost, boundary, stopped, interrupted, withoutQuorum, lostAnswer, connection, signingIn, refused, conflict, missing, late,
@@ -39,7 +38,7 @@ func explain(err error) explanation {
 	return explanation{said: withLog(err, "")}
 }
 
-// withLog appends to what is said of a failed task the end of its log.
+// withLog appends the end of a failed task's log to the message.
 func withLog(err error, said string) string {
 	if said == "" {
 		said = err.Error()
@@ -51,8 +50,8 @@ func withLog(err error, said string) string {
 	return fmt.Sprintf("%s\n\nLast lines of the task log (%s):\n  %s", said, task.UPID, strings.Join(task.LogTail, "\n  "))
 }
 
-// keptLost explains what to do where there is nothing left to keep. It is the user who
-// says that data are given up.
+// keptLost explains that a volume to be kept is missing. Only the user may decide to give up its
+// data.
 func keptLost(err error) (explanation, bool) {
 	var lost *lifecycle.KeptLostError
 	if !errors.As(err, &lost) {
@@ -65,7 +64,7 @@ func keptLost(err error) (explanation, bool) {
 	}, true
 }
 
-// stopped explains what was given up together with its task.
+// stopped explains an operation that was aborted together with its task.
 func stopped(err error) (explanation, bool) {
 	var task *proxmox.StoppedError
 	if !errors.As(err, &task) {
@@ -96,14 +95,13 @@ func lostAnswer(err error) (explanation, bool) {
 		return explanation{}, false
 	}
 	return explanation{
-		cause: "the response from Proxmox VE was lost",
-		said:  fmt.Sprintf("%s %s was sent, but the connection closed before the response arrived: %v.", lost.Method, lost.Path, lost.Err),
-		remedy: "It may or may not have been done. The next plan shows which; " +
-			"apply again once the node can be reached.",
+		cause:  "the response from Proxmox VE was lost",
+		said:   fmt.Sprintf("%s %s was sent, but the connection closed before the response arrived: %v.", lost.Method, lost.Path, lost.Err),
+		remedy: "The change may or may not have been made; the next plan will show which. Apply again once the node can be reached.",
 	}, true
 }
 
-// connection explains what kept the client from getting an answer at all.
+// connection explains why the client got no response at all.
 func connection(err error) (explanation, bool) {
 	var (
 		certificate *apierrors.TLSError
@@ -133,7 +131,7 @@ func connection(err error) (explanation, bool) {
 	}
 }
 
-// refused explains why the token may not do it.
+// refused explains authentication and permission errors.
 func refused(err error) (explanation, bool) {
 	if apierrors.IsUnauthorized(err) {
 		return explanation{
@@ -162,7 +160,7 @@ func refused(err error) (explanation, bool) {
 	}, true
 }
 
-// refusedTag explains that not everybody gives and takes every tag.
+// refusedTag explains that adding or removing a tag is restricted.
 func refusedTag(tag, where, privilege string) explanation {
 	return explanation{
 		cause: fmt.Sprintf("the API token lacks %s on %s, which the tag %q requires", privilege, where, tag),
@@ -172,7 +170,7 @@ func refusedTag(tag, where, privilege string) explanation {
 	}
 }
 
-// grant says what privileges are for and how to give the first of them.
+// grant explains what the privileges are needed for and how to grant the first one.
 func grant(where string, lacking []string) string {
 	var text strings.Builder
 	for _, privilege := range lacking {
@@ -193,7 +191,7 @@ func grant(where string, lacking []string) string {
 	return text.String() + Separation
 }
 
-// answered repeats the bare answer of PVE.
+// answered formats PVE's raw response.
 func answered(err error) string {
 	var answer *apierrors.Error
 	if !errors.As(err, &answer) {
@@ -202,10 +200,10 @@ func answered(err error) string {
 	return fmt.Sprintf("%s %s returned %d %s", answer.Method, answer.Path, answer.Status, Sentence(answer.Reason))
 }
 
-// Separation is what surprises most about tokens, in a sentence.
+// Separation explains privilege separation, the most common surprise with API tokens.
 const Separation = "A token with privilege separation does not inherit its user's privileges: each privilege must be granted both to the token and to the user."
 
-// conflict explains what somebody else did or is doing.
+// conflict explains a conflict with another operation or an existing object.
 func conflict(err error) (explanation, bool) {
 	var locked *proxmox.LockedError
 	switch {
@@ -241,7 +239,7 @@ func conflict(err error) (explanation, bool) {
 	}
 }
 
-// missing explains what PVE does not have, or has no room for.
+// missing explains that something does not exist, is unsupported, or is out of space.
 func missing(err error) (explanation, bool) {
 	switch {
 	case apierrors.IsContentRefused(err):
@@ -280,7 +278,7 @@ func missing(err error) (explanation, bool) {
 	}
 }
 
-// late explains what ended before Proxmox VE had given an answer.
+// late explains a cancellation or timeout that occurred before Proxmox VE responded.
 func late(err error) (explanation, bool) {
 	const after = "Tasks that Proxmox VE has already started continue, and the next plan shows their result. "
 	switch {

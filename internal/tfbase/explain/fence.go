@@ -9,8 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// fence explains what a fence was refused for, and what could not be proven of
-// one that was begun.
+// fence explains why a fence was rejected, or why a started fence could not be verified.
 func fence(err error) (explanation, bool) {
 	var begun *fencing.BegunError
 	var refusal *proxmox.FenceRefusal
@@ -40,15 +39,15 @@ func fence(err error) (explanation, bool) {
 	case errors.As(err, &unproven):
 		return explanation{
 			cause: "the result could not be verified",
-			remedy: "The operation was started and continues in Proxmox VE. Do not proceed with anything that relies on the fence: apply again to check " +
-				"again, or verify it by other means.",
+			remedy: "The operation was started and continues in Proxmox VE. Do not proceed with anything that relies on the fence: " +
+				"apply again to repeat the check, or verify it by other means.",
 		}, true
 	default:
 		return explanation{}, false
 	}
 }
 
-// explainBegun adds to the cause what the fence has done by now.
+// explainBegun explains the underlying error and adds what the fence has done so far.
 func explainBegun(begun *fencing.BegunError) explanation {
 	e := explain(begun.Err)
 	e.cause = cmp.Or(e.cause, "it failed after it had started")

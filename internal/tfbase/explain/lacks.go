@@ -10,9 +10,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// AddLacks adds one error that names all privileges that are known to be
-// missing for an action, given in the infinitive, and reports whether there are
-// any. What may be held is left to the call that needs it.
+// AddLacks adds one error that lists all privileges known to be missing for an action (an
+// infinitive phrase), and reports whether there are any. Privileges that may be granted are left
+// for the API call to check.
 func AddLacks(diags *diag.Diagnostics, action string, held proxmox.Permissions, lacks []privileges.Lack) bool {
 	var lines []string
 	for _, lack := range lacks {
@@ -43,7 +43,7 @@ func lackLine(lack privileges.Lack) string {
 	return line
 }
 
-// Plural picks the word that fits a count.
+// Plural returns the singular or plural form for a count.
 func Plural(n int, one, many string) string {
 	if n == 1 {
 		return one

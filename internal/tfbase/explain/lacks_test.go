@@ -10,8 +10,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// TestAddLacks names what is missing at once, and leaves what may be held to
-// the call that needs it.
+// TestAddLacks checks that all missing privileges are listed at once, and that unconfirmed ones are
+// left to the API call.
 func TestAddLacks(t *testing.T) {
 	t.Parallel()
 

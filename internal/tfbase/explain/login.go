@@ -7,8 +7,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// signingIn explains why a user with a password is not let in. What kept the
-// answer from coming is explained as it is for any other call.
+// signingIn explains a failed password login. Connection errors during login are explained like
+// those of any other call.
 func signingIn(err error) (explanation, bool) {
 	var refused *apierrors.SignInError
 	switch {

@@ -10,7 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// ownership explains why a guest is left alone.
+// ownership explains why a guest may not be changed.
 func ownership(err error) (explanation, bool) {
 	var (
 		abandoned *lifecycle.AbandonedError
@@ -35,7 +35,7 @@ func ownership(err error) (explanation, bool) {
 	}, true
 }
 
-// creation explains why a guest is not made.
+// creation explains why a guest cannot be created.
 func creation(err error) (explanation, bool) {
 	var (
 		unfinished *lifecycle.UnfinishedError
@@ -48,8 +48,8 @@ func creation(err error) (explanation, bool) {
 		return explanation{
 			cause: "its VMID cannot be reserved",
 			said:  Sentence(ledger.Error()),
-			remedy: fmt.Sprintf("Create the pool of defaults.pool with proxmox_connection (pool = %q, and make the guests depend on it), and grant Pool.Allocate and "+
-				"Pool.Audit on /pool/%s with propagation.", ledger.Pool, ledger.Pool),
+			remedy: fmt.Sprintf("Create the pool named in defaults.pool with proxmox_connection (pool = %q, and make the guests depend "+
+				"on it), and grant Pool.Allocate and Pool.Audit on /pool/%s with propagation.", ledger.Pool, ledger.Pool),
 		}, true
 	case errors.As(err, &unfinished):
 		return explanation{
@@ -85,7 +85,7 @@ func creation(err error) (explanation, bool) {
 	}
 }
 
-// boundary explains what is refused without asking Proxmox VE.
+// boundary explains errors that the provider raises without calling Proxmox VE.
 func boundary(err error) (explanation, bool) {
 	var outside *proxmox.OutOfRangeError
 	switch {
@@ -106,7 +106,7 @@ func boundary(err error) (explanation, bool) {
 	}
 }
 
-// toolOf is the command for guests of a kind on their node.
+// toolOf returns the node's command-line tool for a kind of guest.
 func toolOf(kind guestconfig.Kind) string {
 	if kind == guestconfig.KindContainer {
 		return "pct"
@@ -170,7 +170,7 @@ func standingRemedy(refusal *proxmox.OwnershipError) string {
 	return ""
 }
 
-// Sentence begins a text with a capital and ends it with a full stop.
+// Sentence capitalizes text and ends it with a period.
 func Sentence(text string) string {
 	if text == "" {
 		return ""
@@ -181,6 +181,6 @@ func Sentence(text string) string {
 	return strings.ToUpper(text[:1]) + text[1:]
 }
 
-// RangeRemedy says how to configure vmid_range.
+// RangeRemedy explains how to configure vmid_range.
 const RangeRemedy = "The provider creates, changes and destroys guests only inside a VMID range reserved for it. " +
 	"Set it in the provider block, for example vmid_range = { first = 20000, last = 20999 }, or in the environment: PROXMOX_VMID_RANGE=20000-20999."

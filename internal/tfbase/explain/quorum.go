@@ -2,11 +2,11 @@ package explain
 
 import "terraform-provider-proxmox/internal/proxmox/apierrors"
 
-// QuorumRemedy says what to do about a node without quorum.
+// QuorumRemedy explains what to do about a node without quorum.
 const QuorumRemedy = "A node without quorum responds with stale data, so the provider neither trusts its responses nor makes changes through it. " +
 	"Restore quorum (`pvecm status` on a node shows what is missing), or set endpoint or fallback_endpoints to a node that has quorum."
 
-// withoutQuorum explains why a node that answers is not believed, and writes nothing.
+// withoutQuorum explains why a reachable node is neither trusted nor written to.
 func withoutQuorum(err error) (explanation, bool) {
 	if !apierrors.IsNoQuorum(err) {
 		return explanation{}, false

@@ -7,7 +7,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// foreignVolume explains a volume that is left alone because another guest owns it.
+// foreignVolume explains that a volume belongs to another guest or cannot be imported.
 func foreignVolume(err error) (explanation, bool) {
 	var foreign *proxmox.ForeignVolumeError
 	var source *lifecycle.ImportSourceError

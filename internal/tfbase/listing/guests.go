@@ -25,7 +25,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// Filter is which guests are asked for. What is null filters nothing.
+// Filter selects guests. Null fields match everything.
 type Filter struct {
 	Name types.String `tfsdk:"name"`
 	Node types.String `tfsdk:"node"`
@@ -33,21 +33,21 @@ type Filter struct {
 	Tags []string     `tfsdk:"tags"`
 }
 
-// namePattern is what a filter takes as a name.
+// namePattern matches a valid name filter.
 var namePattern = regexp.MustCompile(`^[A-Za-z0-9.*-]+$`)
 
-// FilterAttributes are the attributes of a [Filter].
+// FilterAttributes returns the schema attributes of a [Filter].
 func FilterAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"name": schema.StringAttribute{
-			Optional: true, Validators: []validator.String{stringvalidator.RegexMatches(namePattern, "must be a name, in which * stands for any text")},
-			MarkdownDescription: "Only guests of this name, in which `*` stands for any text: `web-*`.",
+			Optional: true, Validators: []validator.String{stringvalidator.RegexMatches(namePattern, "must be a name, optionally with * as a wildcard")},
+			MarkdownDescription: "Only guests with this name. `*` matches any text, as in `web-*`.",
 		},
 		"node": schema.StringAttribute{
 			Optional: true, Validators: []validator.String{validators.NodeName()}, MarkdownDescription: "Only guests on this node.",
 		},
 		"pool": schema.StringAttribute{
-			Optional: true, Validators: []validator.String{validators.PoolName()}, MarkdownDescription: "Only members of this pool itself.",
+			Optional: true, Validators: []validator.String{validators.PoolName()}, MarkdownDescription: "Only direct members of this pool.",
 		},
 		"tags": schema.ListAttribute{
 			Optional: true, ElementType: types.StringType, Validators: []validator.List{listvalidator.ValueStringsAre(validators.Tag())},
@@ -56,21 +56,21 @@ func FilterAttributes() map[string]schema.Attribute {
 	}
 }
 
-// Guest is a guest of ours that was found.
+// Guest is a guest found by a listing.
 type Guest struct {
 	VMID   int
 	Kind   guestconfig.Kind
 	Node   string
 	Name   string
 	Marker codec.Marker
-	// Volumes are the disks of a VM that is a holder of volumes.
+	// Volumes are the disks of a holder VM.
 	Volumes []lifecycle.HeldVolume
-	// unmanaged is set for a guest without a marker that is no template, identifiable where
-	// it has what it is recognized by during its adoption.
+	// unmanaged is set for a guest that has no marker and is not a template. identifiable is set if
+	// it has the fallback identity that adoption requires.
 	unmanaged, identifiable bool
 }
 
-// String is what a human knows it by.
+// String returns the guest's display name.
 func (g Guest) String() string {
 	if g.Marker.Creating {
 		return fmt.Sprintf("%s (%d, unfinished)", g.Name, g.VMID)
@@ -78,7 +78,7 @@ func (g Guest) String() string {
 	return fmt.Sprintf("%s (%d)", g.Name, g.VMID)
 }
 
-// Guests lists the guests of a kind that are ours: the list resource of a guest.
+// Guests implements the list resource for a kind of guest.
 func Guests(ctx context.Context, req list.ListRequest, stream *list.ListResultsStream, base *tfbase.ResourceBase, kind guestconfig.Kind, importer Importer) {
 	var filter guestFilter
 	client := Open(ctx, req, stream, base, &filter, base.Data.RequireVMIDRange)
@@ -98,20 +98,19 @@ func Guests(ctx context.Context, req list.ListRequest, stream *list.ListResultsS
 	search.Into(ctx, req, stream)
 }
 
-// asGuest is a guest as the item of its own list resource.
+// asGuest converts a guest to an item of its list resource.
 func asGuest(_ context.Context, guest Guest) (*Item, error) {
 	return &Item{Name: guest.String(), Identity: map[string]attr.Value{
 		"vmid": types.Int64Value(int64(guest.VMID)), "uid": types.StringValue(guest.Marker.UID),
 	}}, nil
 }
 
-// Look reads a guest, and reports whether it carries a marker of this provider. A
-// holder is no guest of its own: of a proxmox_volume, or of the volumes of a container that is
-// being reinstalled.
+// Look reads a guest and reports whether it has this provider's marker. Holders, whether of a
+// proxmox_volume or of the volumes of a container being reinstalled, do not count as guests.
 type Look func(ctx context.Context) (guest Guest, ours bool, err error)
 
-// Looks are one for each guest of some kinds in the range that the filter lets
-// pass, by rising id. Templates are none.
+// Looks returns a reader for each guest of the given kinds that is in the range and matches the
+// filter, sorted by VMID. Templates are excluded.
 func Looks(ctx context.Context, client *proxmox.Client, bounds proxmox.VMIDRange, filter Filter, kinds ...guestconfig.Kind) ([]Look, error) {
 	guests, err := client.View.Guests(ctx)
 	if err != nil {
@@ -135,8 +134,8 @@ func Looks(ctx context.Context, client *proxmox.Client, bounds proxmox.VMIDRange
 	return looks, nil
 }
 
-// Candidates turns guests into candidates: what one of ours is worth is up to the
-// caller.
+// Candidates converts guest readers to candidates. The caller's item function builds the item for
+// each managed guest.
 func Candidates(looks []Look, item func(context.Context, Guest) (*Item, error)) []Candidate {
 	candidates := make([]Candidate, len(looks))
 	for i, look := range looks {
@@ -161,7 +160,7 @@ func look(ctx context.Context, client *proxmox.Client, r proxmox.Resource) (Gues
 		return guest, false, fmt.Errorf("%s %d on %s: %w", guest.Kind, r.VMID, r.Node, err)
 	}
 	if name := config.Name(); name != "" {
-		guest.Name = name // The cluster's list may not know it yet.
+		guest.Name = name // The cluster's resource list may not have the name yet.
 	}
 	marker, ours := config.Marker()
 	_, holds := lifecycle.HoldsFor(config)
@@ -174,7 +173,7 @@ func look(ctx context.Context, client *proxmox.Client, r proxmox.Resource) (Gues
 	return guest, ours && !holds && (!config.Template() || client.OfTemplates()), nil
 }
 
-// Read reads guests, several at once, and yields them in order, managed or not.
+// Read reads guests concurrently and yields them in order, whether managed or not.
 func Read(ctx context.Context, looks []Look) iter.Seq2[Guest, error] {
 	type seen struct {
 		guest Guest
@@ -192,14 +191,14 @@ func Read(ctx context.Context, looks []Look) iter.Seq2[Guest, error] {
 	}
 }
 
-// Unread says that a guest of a node could not be read: it may carry any marker.
+// Unread records that a guest on a node could not be read, so its marker is unknown.
 type Unread struct {
 	Node string
 	Err  error
 }
 
-// UIDs are the uids of the guests of a kind in the range that carry a marker, and
-// those guests whose nodes do not answer.
+// UIDs returns the marker UIDs of the guests of a kind in the range, and the guests whose nodes did
+// not respond.
 func UIDs(ctx context.Context, client *proxmox.Client, bounds proxmox.VMIDRange, kind guestconfig.Kind) (uids map[string]bool, unread []Unread, err error) {
 	looks, err := Looks(ctx, client, bounds, Filter{}, kind)
 	if err != nil {

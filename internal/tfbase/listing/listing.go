@@ -1,5 +1,5 @@
-// Package listing is what list resources share: `terraform query` asks them for
-// the guests, seeds and firewalls that are the provider's own.
+// Package listing contains the code shared by list resources, which `terraform query` uses to find
+// managed guests, seeds and firewalls.
 package listing
 
 import (
@@ -20,30 +20,30 @@ import (
 
 // Item is one resource that was found.
 type Item struct {
-	// Name is what a human knows it by.
+	// Name is the display name.
 	Name string
-	// Identity are the values of the resource's identity.
+	// Identity contains the values of the resource's identity.
 	Identity map[string]attr.Value
 }
 
-// Candidate looks whether something is a resource of ours. It returns nil where it
-// is not, and where it is gone meanwhile.
+// Candidate checks whether an object is a managed resource. It returns nil if it is not, or if it
+// no longer exists.
 type Candidate func(ctx context.Context) (*Item, error)
 
-// Search is one listing.
+// Search describes one listing.
 type Search struct {
-	// Kind is the resource that is listed.
+	// Kind is the resource being listed.
 	Kind Importer
-	// Doing says what is done, for an error: "list VMs".
+	// Doing is the action for error messages, such as "list VMs".
 	Doing string
-	// Timeout bounds the whole listing.
+	// Timeout limits the whole listing.
 	Timeout time.Duration
-	// Candidates are found out when the results are asked for.
+	// Candidates is called when the results are requested.
 	Candidates func(ctx context.Context) ([]Candidate, error)
 }
 
-// Gap is a candidate in whose place something could not be read, which a warning
-// names: the rest is listed, and nobody takes it for all there is.
+// Gap returns a candidate for something that could not be read. It yields a warning, so the rest is
+// still listed but is not mistaken for a complete list.
 func Gap(err error) Candidate {
 	return func(context.Context) (*Item, error) { return nil, &gapError{err} }
 }
@@ -57,8 +57,8 @@ func isGap(err error) bool {
 	return errors.As(err, &gap) || apierrors.IsUnavailable(err)
 }
 
-// Open reads what a list block asks for, and returns the client. It is nil where
-// nothing can be listed, or a check fails: then the stream tells why.
+// Open decodes a list block into filter and returns the client. If there is no client or a check
+// fails, it writes the diagnostics to the stream and returns nil.
 func Open(
 	ctx context.Context, req list.ListRequest, stream *list.ListResultsStream, base *tfbase.ResourceBase, filter any, checks ...func(*diag.Diagnostics) bool,
 ) *proxmox.Client {
@@ -76,9 +76,8 @@ func Open(
 	return client
 }
 
-// Into streams what is found, as many as are asked for and in the candidates'
-// order. What sits on a node that does not answer is named in a warning: whose it
-// is cannot be told.
+// Into streams the results in candidate order, up to the requested limit. Objects on an unreachable
+// node yield a warning, because their ownership cannot be determined.
 func (s Search) Into(ctx context.Context, req list.ListRequest, stream *list.ListResultsStream) {
 	stream.Results = func(push func(list.ListResult) bool) {
 		ctx, cancel := context.WithTimeout(ctx, s.Timeout)
@@ -97,7 +96,7 @@ func (s Search) Into(ctx context.Context, req list.ListRequest, stream *list.Lis
 				return
 			}
 			if result.Identity == nil {
-				continue // A warning counts for nothing.
+				continue // Warnings do not count toward the limit.
 			}
 			if sent++; req.Limit > 0 && sent >= req.Limit {
 				return
@@ -106,7 +105,7 @@ func (s Search) Into(ctx context.Context, req list.ListRequest, stream *list.Lis
 	}
 }
 
-// result is what becomes of a candidate, nil for one that is not listed.
+// result returns the list result for a candidate, or nil if it is not listed.
 func (s Search) result(ctx context.Context, req list.ListRequest, look Candidate) *list.ListResult {
 	item, err := look(ctx)
 	switch {
@@ -134,10 +133,10 @@ func (s Search) failed(err error) list.ListResult {
 	return list.ListResult{Diagnostics: diags}
 }
 
-// atOnce is how many candidates are looked at at a time.
+// atOnce is the number of candidates checked concurrently.
 const atOnce = 8
 
-// window is how many candidates are looked at ahead: no more than are wanted.
+// window returns how many candidates to check ahead, at most the limit.
 func window(limit int64) int {
 	if limit > 0 && limit < atOnce {
 		return int(limit)
@@ -145,8 +144,8 @@ func window(limit int64) int {
 	return atOnce
 }
 
-// ordered maps items a few at a time, and keeps their order. Items behind the one
-// at which the caller stops are not begun, but for those of the window.
+// ordered maps items concurrently, window at a time, and yields the results in order. When the
+// caller stops, no items beyond the current window are started.
 func ordered[T, R any](items []T, window int, f func(T) R) iter.Seq[R] {
 	return func(yield func(R) bool) {
 		begun := make([]chan R, 0, len(items))

@@ -15,10 +15,10 @@ type Importer interface {
 	Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse)
 }
 
-// read fills in the resource of a result: exactly what an import by its identity
-// gives. One that cannot be read is a warning and no result: of a resource that is
-// null, or filled in half, the CLI generates no valid configuration, and Terraform
-// 1.14 and 1.15 even crash. It returns nil for one that went meanwhile.
+// read fills in a result's resource with exactly what an import by its identity returns. A resource
+// that cannot be read yields a warning instead of a result: from a null or partial resource the CLI
+// generates invalid configuration, and Terraform 1.14 and 1.15 crash. It returns nil if the
+// resource no longer exists.
 func read(ctx context.Context, kind Importer, result list.ListResult) *list.ListResult {
 	identity := result.Identity
 	state := tfsdk.State{Raw: result.Resource.Raw, Schema: result.Resource.Schema}
@@ -41,18 +41,17 @@ func read(ctx context.Context, kind Importer, result list.ListResult) *list.List
 	return &result
 }
 
-// unread is what becomes of a result whose resource cannot be read: the others can
-// still be listed, and this one without its resource.
+// unread replaces a result whose resource cannot be read with warnings, so that the other results
+// can still be listed.
 func unread(result list.ListResult, problems diag.Diagnostics) *list.ListResult {
 	diags := result.Diagnostics
 	for _, each := range problems {
-		diags.AddWarning("Cannot read "+result.DisplayName+", which is left out: "+each.Summary(), each.Detail())
+		diags.AddWarning("Cannot read "+result.DisplayName+", so it is not listed: "+each.Summary(), each.Detail())
 	}
 	return &list.ListResult{Diagnostics: diags}
 }
 
-// empty is private state with nothing in it. The framework does not export its
-// type.
+// empty returns empty private state, whose type the framework does not export.
 func empty[T any](*T) *T { return new(T) }
 
 func clone(identity *tfsdk.ResourceIdentity) *tfsdk.ResourceIdentity {

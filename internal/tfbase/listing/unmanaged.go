@@ -10,27 +10,29 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
-// AdoptUID is the uid in the identity of an unmanaged guest: an import by that identity adopts it.
+// AdoptUID is the uid in the identity of an unmanaged guest. Importing that identity adopts the
+// guest.
 const AdoptUID = "adopt"
 
-// guestFilter is what the list block of a guest asks for.
+// guestFilter is the model of a guest's list block.
 type guestFilter struct {
 	Filter
 	Unmanaged types.Bool `tfsdk:"unmanaged"`
 }
 
-// GuestAttributes are the attributes of the list block that [Guests] serves.
+// GuestAttributes returns the attributes of the list block that [Guests] serves.
 func GuestAttributes() map[string]schema.Attribute {
 	attributes := FilterAttributes()
 	attributes["unmanaged"] = schema.BoolAttribute{
 		Optional: true,
-		MarkdownDescription: "List the guests in `vmid_range` that have no marker, instead of the provider's own. " +
-			"Their identities have `uid = \"adopt\"`, so that importing one adopts the guest. Defaults to `false`.",
+		MarkdownDescription: "List the guests in `vmid_range` that have no marker, instead of the managed ones. Their identities have " +
+			"`uid = \"adopt\"`, so importing one adopts the guest. Defaults to `false`.",
 	}
 	return attributes
 }
 
-// unmanagedCandidates are the guests without a marker. One that cannot be adopted is a warning.
+// unmanagedCandidates returns candidates for the guests without a marker. A guest that cannot be
+// adopted yields a warning.
 func unmanagedCandidates(looks []Look) []Candidate {
 	candidates := make([]Candidate, len(looks))
 	for i, look := range looks {

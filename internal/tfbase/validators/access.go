@@ -23,7 +23,7 @@ var (
 	acPath    = regexp.MustCompile(`^/((access|mapping|nodes|pool|sdn|storage|vms)(/[^/\s]+)*)?$`)
 )
 
-// Time accepts a moment as Terraform's functions write one.
+// Time accepts an RFC 3339 timestamp, as Terraform's functions produce.
 func Time() validator.String {
 	return matching(`a time such as "2027-01-31T00:00:00Z"`, func(s string) bool {
 		_, err := time.Parse(time.RFC3339, s)
@@ -41,7 +41,7 @@ func TokenName() validator.String {
 	return matching("a letter, then one or more letters, digits, dots, hyphens or underscores", tokenName.MatchString)
 }
 
-// GroupName accepts the name of a group of users.
+// GroupName accepts the name of a user group.
 func GroupName() validator.String {
 	return matching("letters, digits, dots, hyphens and underscores", groupName.MatchString)
 }
@@ -51,24 +51,26 @@ func RealmName() validator.String {
 	return matching("a letter, then one or more letters, digits, dots, hyphens or underscores", realmName.MatchString)
 }
 
-// RoleName accepts the name of a role that is not Proxmox VE's own.
+// RoleName accepts the name of a role that is not built into Proxmox VE.
 func RoleName() validator.String {
 	return matching("letters, digits, dots, hyphens and underscores, and not begin with PVE", func(s string) bool {
 		return groupName.MatchString(s) && !strings.HasPrefix(strings.ToUpper(s), "PVE")
 	})
 }
 
-// Principal accepts whom rights are given to. Of root@pam Proxmox VE keeps none, who has
-// all of them.
+// Principal accepts a user, token or group that privileges can be granted to. Proxmox VE stores no
+// ACL entries for root@pam, who has all privileges.
 func Principal() validator.String {
-	return matching(`a user ("ann@pve"), one of its tokens ("ann@pve!ci") or a group ("@ops"), and not root@pam, who has all rights, nor a user whose id begins with @ or has a comma or a semicolon`, func(s string) bool {
-		// PVE splits the principals of an ACL entry at these, and reads a leading @ as a group.
+	return matching("a user (\"ann@pve\"), one of its tokens (\"ann@pve!ci\") or a group (\"@ops\"), but not root@pam, who has all "+
+		"privileges, or a user whose id starts with @ or contains a comma or semicolon", func(s string) bool {
+		// PVE splits the principals of an ACL entry at these characters, and treats a leading @ as
+		// a group.
 		isAmbiguous := strings.ContainsAny(s, ",;") || strings.HasPrefix(s, "@") && strings.Count(s, "@") > 1
 		return principal.MatchString(s) && s != "root@pam" && !isAmbiguous
 	})
 }
 
-// AccessPath accepts a path of the access control.
+// AccessPath accepts an ACL path.
 func AccessPath() validator.String {
-	return matching(`a path such as "/", "/vms/100", "/pool/web" or "/storage/local", without a slash at its end`, acPath.MatchString)
+	return matching("a path such as \"/\", \"/vms/100\", \"/pool/web\" or \"/storage/local\", without a trailing slash", acPath.MatchString)
 }

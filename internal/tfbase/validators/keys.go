@@ -14,21 +14,21 @@ import (
 	"terraform-provider-proxmox/internal/textfile"
 )
 
-// SSHKeys accepts public SSH keys, one a line as in an authorized_keys file.
+// SSHKeys accepts public SSH keys, one per line as in an authorized_keys file.
 func SSHKeys() validator.String {
 	return keyValidator{
-		want: `public SSH keys, one a line, such as "ssh-ed25519 AAAA… me@example"`, check: checkSSHKeys,
+		want: "public SSH keys, one per line, such as \"ssh-ed25519 AAAA… me@example\"", check: checkSSHKeys,
 		ifPrivate: "Use the public key: the file that ends in .pub, or the output of `ssh-keygen -y -f FILE`.",
 	}
 }
 
-// NoPrivateKey refuses a text that contains a private key.
+// NoPrivateKey rejects a string that contains a private key.
 func NoPrivateKey(remedy string) validator.String {
 	return keyValidator{want: "free of private keys", check: func(string) string { return "" }, ifPrivate: remedy}
 }
 
-// PrivateKey refuses PEM in which [textfile.PrivateKey] finds no usable key. Other text
-// passes, as the placeholders of tests with a mock provider have to.
+// PrivateKey rejects PEM in which [textfile.PrivateKey] finds no usable key. Other text is
+// accepted, so that placeholders work in tests with a mock provider.
 func PrivateKey() validator.String { return privateKeyValidator{} }
 
 type privateKeyValidator struct{}
@@ -44,21 +44,21 @@ func (v privateKeyValidator) MarkdownDescription(ctx context.Context) string {
 func (privateKeyValidator) ValidateString(_ context.Context, req validator.StringRequest, resp *validator.StringResponse) {
 	content := req.ConfigValue.ValueString()
 	if _, err := textfile.PrivateKey(content); err != nil && (textfile.HasPrivateKey(content) || strings.Contains(content, "-----BEGIN ")) {
-		// Not at the attribute, whose source lines the CLI would print.
+		// Not an attribute error, because the CLI would print the attribute's source lines.
 		resp.Diagnostics.AddError("Invalid private key", fmt.Sprintf("%s %v.", req.Path, err))
 	}
 }
 
-// AddPrivateKeyError refuses a private key in an attribute that is not secret. The error is
-// not attached to the attribute: the CLI would print its source lines, which may be the key.
+// AddPrivateKeyError reports a private key in a non-sensitive attribute. The error is not attached
+// to the attribute, because the CLI would print its source lines, which may contain the key.
 func AddPrivateKeyError(diags *diag.Diagnostics, at path.Path, remedy string) {
 	diags.AddError("Invalid "+at.String()+": this is a private key", remedy+" The value was not sent anywhere.")
 }
 
-// keyValidator checks public key material, and never repeats it.
+// keyValidator checks public key material without ever echoing it.
 type keyValidator struct {
 	want string
-	// check returns the problem, as the rest of a sentence about the value, or "".
+	// check returns the problem as a phrase to follow "it", or "" if there is none.
 	check func(content string) string
 	// ifPrivate is the remedy for a private key.
 	ifPrivate string
@@ -101,8 +101,8 @@ func checkSSHKeys(content string) string {
 	return ""
 }
 
-// isPublicKey looks for the name of a key's type and, right after it, the key in
-// base64. Options may stand before them.
+// isPublicKey reports whether words contain a key type followed by the base64 key. Options may
+// precede them.
 func isPublicKey(words []string) bool {
 	for i := range len(words) - 1 {
 		blob, err := base64.StdEncoding.DecodeString(words[i+1])
@@ -113,8 +113,8 @@ func isPublicKey(words []string) bool {
 	return false
 }
 
-// isKeyOf reports whether a key consists of the name of its type and of further
-// texts, each with its length before it. Certificates hold other things besides.
+// isKeyOf reports whether blob consists of the key type followed by further length-prefixed
+// strings. Certificates contain other fields too, so only their type is checked.
 func isKeyOf(kind string, blob []byte) bool {
 	for part := 0; len(blob) > 0; part++ {
 		if len(blob) < 4 || int(binary.BigEndian.Uint32(blob)) > len(blob)-4 {

@@ -1,5 +1,5 @@
-// Package validators has the attribute validators for the names, addresses and keys that
-// Proxmox VE accepts.
+// Package validators provides attribute validators for the names, addresses and keys that Proxmox
+// VE accepts.
 package validators
 
 import (
@@ -19,20 +19,18 @@ import (
 	"terraform-provider-proxmox/internal/textfile"
 )
 
-// MinVMID and MaxVMID bound the ids that PVE gives to guests (its format
-// pve-vmid).
+// MinVMID and MaxVMID are the limits of PVE's pve-vmid format.
 const (
 	MinVMID = 100
 	MaxVMID = 999_999_999
 )
 
-// VMID accepts the ids that a guest may have.
+// VMID accepts a valid guest ID.
 func VMID() validator.Int64 {
 	return int64validator.Between(MinVMID, MaxVMID)
 }
 
-// DNSName accepts what PVE accepts as the name of a VM: labels of letters,
-// digits and inner hyphens, with dots between them.
+// DNSName accepts a valid VM name: dot-separated labels of letters, digits and inner hyphens.
 func DNSName() validator.String {
 	return matching("a DNS name: letters, digits and hyphens, with dots between labels", dnsName.MatchString)
 }
@@ -42,18 +40,17 @@ func NodeName() validator.String {
 	return matching("a node's name: letters, digits and inner hyphens", nodeName.MatchString)
 }
 
-// StorageName accepts the id of a storage.
+// StorageName accepts a storage ID.
 func StorageName() validator.String {
 	return matching("a storage's name: letters, digits, hyphens, underscores and dots, beginning with a letter", storageName.MatchString)
 }
 
 // ConfigName accepts the name of a section in one of PVE's configuration files, such as a job.
 func ConfigName() validator.String {
-	return matching("a letter, and then at least one more letter, digit, hyphen or underscore", configName.MatchString)
+	return matching("a letter, then one or more letters, digits, hyphens or underscores", configName.MatchString)
 }
 
-// PoolName accepts the id of a pool, which may lie in others: up to three
-// levels with slashes between them.
+// PoolName accepts a pool ID. Pools can be nested up to three levels, separated by slashes.
 func PoolName() validator.String {
 	return matching("a pool's name: letters, digits, hyphens, underscores and dots, at most three levels with slashes between them", poolName.MatchString)
 }
@@ -63,16 +60,15 @@ func Tag() validator.String {
 	return matching("a tag: letters, digits, underscores, and after the first character also hyphens, dots and plus signs", tag.MatchString)
 }
 
-// Slot accepts the slots that PVE has for devices of a kind.
+// Slot accepts the slots that PVE provides for a kind of device.
 func Slot(slots guestconfig.Slots) validator.String {
 	return matching("a slot: "+slots.String(), slots.Takes)
 }
 
-// MAC accepts the address of a single interface: six pairs of hexadecimal
-// digits with colons between them, and not a multicast address, which PVE
-// refuses.
+// MAC accepts a unicast MAC address: six colon-separated pairs of hexadecimal digits. PVE rejects
+// multicast addresses.
 func MAC() validator.String {
-	return matching(`a MAC address of one interface, such as "BC:24:11:00:00:01"`, func(s string) bool {
+	return matching("a unicast MAC address, such as \"BC:24:11:00:00:01\"", func(s string) bool {
 		mac, err := net.ParseMAC(s)
 		return err == nil && len(mac) == 6 && strings.Count(s, ":") == 5 && mac[0]&1 == 0
 	})
@@ -118,7 +114,7 @@ func IP() validator.String {
 	})
 }
 
-// Duration accepts a duration in Go's notation that is not negative.
+// Duration accepts a non-negative duration in Go's notation.
 func Duration() validator.String {
 	return matching(`a duration, such as "90s" or "5m"`, func(s string) bool {
 		duration, err := time.ParseDuration(s)
@@ -137,13 +133,13 @@ var (
 
 const dnsLabel = `[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?`
 
-// matching returns a validator of strings that accepts what the function does.
+// matching returns a string validator that uses the accepts function.
 func matching(want string, accepts func(string) bool) validator.String {
 	return textValidator{want: want, accepts: accepts}
 }
 
-// address returns a validator of an interface's address, which tells who writes a way to
-// get one where that belongs.
+// address returns a validator for an interface's address. If the value is a method such as "dhcp",
+// the error points to the method attribute.
 func address(want string, accepts func(string) bool) validator.String {
 	return textValidator{want: want, accepts: accepts, methods: []string{"dhcp", "auto", "manual"}}
 }
@@ -151,7 +147,7 @@ func address(want string, accepts func(string) bool) validator.String {
 type textValidator struct {
 	want    string
 	accepts func(string) bool
-	// methods are texts that belong into the attribute method beside.
+	// methods are values that belong in the sibling method attribute.
 	methods []string
 }
 

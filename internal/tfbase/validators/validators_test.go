@@ -22,7 +22,7 @@ func TestValidators(t *testing.T) {
 		validator     validator.String
 		accepts, bars []string
 	}{
-		// What recordings of PVE show as accepted and refused.
+		// Values that PVE accepted and rejected in recordings.
 		"DNSName": {
 			validators.DNSName(),
 			[]string{"web-1", "a.b-c", "A-Upper", "1start", strings.Repeat("x", 64)},
