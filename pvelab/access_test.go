@@ -141,7 +141,7 @@ func TestOlderVersionsKnowLess(t *testing.T) {
 	l := startLab(t, Options{Standalone: true, Version: "8.4"})
 	c := rootClient(t, l)
 	runSteps(t, c, []apiStep{
-		{"POST", "/pools", "poolid=1a", ""}, // PVE 9 wants a letter.
+		{"POST", "/pools", "poolid=1a", ""}, // PVE 9 requires a leading letter.
 		{"POST", "/access/users", "userid=a@pve", ""},
 		{"POST", "/access/users/a@pve/token/t1", "comment=x", ""},
 		{"PUT", "/access/users/a@pve/token/t1", "regenerate=1", "Parameter verification failed."},

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// part is a form field, or the file where name is empty.
+// part is a form field, or the file if name is empty.
 type part struct{ name, value string }
 
 func uploadBody(t *testing.T, fileField string, parts ...part) (contentType string, body *bytes.Buffer) {
@@ -53,7 +53,7 @@ func TestUploadNeedsPVEsOrder(t *testing.T) {
 		{"as PVE wants it", "filename", []part{content, algorithm, sum, file}, map[string]string{
 			"content": "iso", "checksum-algorithm": "sha256", "checksum": "abc", "filename": "x.iso",
 		}, 0, ""},
-		// What follows the file up to the last boundary becomes part of it.
+		// Everything after the file, up to the last boundary, becomes part of the file.
 		{"file first", "filename", []part{file, content}, map[string]string{"filename": "x.iso"}, 0, ""},
 		{"checksum before its algorithm", "filename", []part{content, sum, algorithm, file}, nil, 400, "Bad Request"},
 		{"another field's file", "file", []part{content, file}, nil, 500, "wrong field name 'file' for file upload, " +

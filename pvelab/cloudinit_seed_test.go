@@ -9,7 +9,7 @@ import (
 	"github.com/kdomanski/iso9660"
 )
 
-// seedImage writes an image with files, by the library's own hand.
+// seedImage builds an image that contains files, using the ISO 9660 library directly.
 func seedImage(t *testing.T, label string, files map[string]string) []byte {
 	t.Helper()
 	w, err := iso9660.NewWriter()

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// element finds the element of a list by its id.
+// element returns the list element with the given id.
 func element(data any, id string) map[string]any {
 	list, _ := data.([]any)
 	for _, e := range list {
@@ -18,8 +18,8 @@ func element(data any, id string) map[string]any {
 	return nil
 }
 
-// silentLab is a lab of three nodes whose pvestatd speaks only when told. What it has
-// told does not grow old, however long the test takes.
+// silentLab returns a three-node lab whose pvestatd broadcasts only on demand. Its broadcasts never
+// expire, however long the test takes.
 func silentLab(t *testing.T) (*Lab, *client) {
 	t.Helper()
 	l := startLab(t, Options{})
@@ -70,7 +70,8 @@ func TestStatdBroadcastsByItself(t *testing.T) {
 	})
 }
 
-// TestABusyLabForgetsNoNode: its clock goes on while its rounds come late.
+// The lab's clock keeps running when its pvestatd rounds are late. That must not expire a node's
+// status.
 func TestABusyLabForgetsNoNode(t *testing.T) {
 	t.Parallel()
 	l, err := New(Options{})
@@ -213,7 +214,7 @@ func TestBridges(t *testing.T) {
 	}
 }
 
-// A node that has booted is unknown until it tells of itself.
+// After a boot, a node's status is unknown until its first broadcast.
 func TestNodeAfterItsBoot(t *testing.T) {
 	t.Parallel()
 	l, c := vmLab(t, Options{})

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// tokens are the texts that PVE makes up: task ids, digests, addresses, uuids,
-// random file names and times inside strings.
+// tokens matches the values that PVE generates: task IDs, digests, addresses, UUIDs, random file
+// names and timestamps inside strings.
 var tokens = regexp.MustCompile(strings.Join([]string{
 	`UPID:[^:\s]*:[0-9A-F]{8}:[0-9A-F]{8,9}:[0-9A-F]{8}:[^:\s]*:[^:\s]*:[^:\s]*:`,
 	`\b(?:[0-9A-F]{2}:){31}[0-9A-F]{2}\b`,
@@ -24,9 +24,9 @@ var tokens = regexp.MustCompile(strings.Join([]string{
 	`\$5\$[^$]+\$[./0-9A-Za-z]+`,
 }, "|"))
 
-// bindings pair what the recorded PVE made up with what the lab made up. A pair
-// holds for the whole topic and in both directions: a digest that stayed the same
-// must stay the same, one that changed must change.
+// bindings pairs the values that the recorded PVE generated with those that the lab generated. A
+// pair applies to the whole topic and in both directions: a digest that stayed the same must stay
+// the same, and one that changed must change.
 type bindings struct {
 	toLab, toRecord map[string]string
 }
@@ -42,17 +42,17 @@ func newBindings(topicID string) *bindings {
 	return b
 }
 
-// uploadSize and uploadSum are the bytes and the SHA-256 of the file that the
-// recorder of topic 04 uploaded. The test uploads zeroes instead.
+// uploadSize and uploadSum are the size in bytes and the SHA-256 of the file uploaded in topic 04.
+// The test uploads zeros instead.
 const (
 	uploadSize = 332775
 	uploadSum  = "1af28e5ef0e579ad8a74161b70d46e09d0f901c0bd070392db459a7450d3c139"
 )
 
-// emptySHA1 is the digest of an absent file, on every PVE the same.
+// emptySHA1 is the digest of a missing file, which is the same on every PVE.
 const emptySHA1 = "da39a3ee5e6b4b0d3255bfef95601890afd80709"
 
-// same reports whether two texts are equal but for made-up tokens.
+// same reports whether two texts are equal except for generated tokens.
 func (b *bindings) same(want, got string) bool {
 	w, g := tokens.FindAllString(want, -1), tokens.FindAllString(got, -1)
 	if len(w) != len(g) || tokens.ReplaceAllString(want, "\x00") != tokens.ReplaceAllString(got, "\x00") {
@@ -88,8 +88,8 @@ func (b *bindings) bind(want, got string) bool {
 	return true
 }
 
-// sameShape reports whether two tokens are of one kind; of two task ids whether
-// they name the same node, type, object and user.
+// sameShape reports whether two tokens are of the same kind. Task IDs must also name the same node,
+// type, object and user.
 func sameShape(want, got string) bool {
 	if strings.HasPrefix(want, "fe80:") {
 		return strings.HasPrefix(got, "fe80:")
@@ -109,11 +109,11 @@ func sameShape(want, got string) bool {
 	return true
 }
 
-// known reports whether the recorded token was seen in an answer of the lab.
+// known reports whether the recorded token is bound to one from a response of the lab.
 func (b *bindings) known(recorded string) bool { _, ok := b.toLab[recorded]; return ok }
 
-// translate puts the lab's tokens into a recorded text. Tokens that a request
-// brings stand for themselves from then on.
+// translate substitutes the lab's tokens in a recorded text. A token that first appears in a
+// request is bound to itself.
 func (b *bindings) translate(recorded string) string {
 	return tokens.ReplaceAllStringFunc(recorded, func(tok string) string {
 		if lab, ok := b.toLab[tok]; ok {
@@ -136,7 +136,7 @@ func (b *bindings) peek(recorded string) string {
 	})
 }
 
-// translatePath translates a path segment by segment and keeps its encoding.
+// translatePath translates a path segment by segment, preserving its encoding.
 func (b *bindings) translatePath(path string) string {
 	segs := strings.Split(path, "/")
 	for i, seg := range segs {
@@ -156,7 +156,7 @@ func (b *bindings) translatePath(path string) string {
 	return strings.Join(segs, "/")
 }
 
-// upidIn returns the task id in a path, or "".
+// upidIn returns the task ID in a path, or "".
 func upidIn(path string) string {
 	plain, err := url.PathUnescape(path)
 	if err != nil {

@@ -1,6 +1,6 @@
 package pvelab
 
-// The recorder's unrecorded steps in the topics about HA and about rights.
+// Unrecorded steps of the topics on HA and privileges.
 func init() {
 	unrecorded["h1"] = map[int][]step{1: {
 		createGuest("vmid=23711&name=lab1-23711&memory=64"),

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// tolerance is a field whose value cannot be the recorded one. Its type must be.
+// tolerance describes a field whose value cannot match the recording. Its type must still match.
 type tolerance struct {
 	endpoint, field *regexp.Regexp
 	how             leniency
@@ -17,18 +17,18 @@ type tolerance struct {
 type leniency int
 
 const (
-	// exactly is no leniency: equal but for made-up tokens.
+	// exactly requires equality, except for generated tokens.
 	exactly leniency = iota
-	// sameType asks only for the same JSON type.
+	// sameType requires only the same JSON type.
 	sameType
 	// anyOrder compares a comma-separated text as a set.
 	anyOrder
-	// ordered compares a list element by element; other lists are sets.
+	// ordered compares a list element by element. Other lists are compared as sets.
 	ordered
-	// logLines is ordered, without the progress lines, whose number and steps
-	// follow from the host's speed, and without the lines' numbers.
+	// logLines is like ordered, but ignores line numbers and progress lines, whose count and steps
+	// depend on the host's speed.
 	logLines
-	// ownTasks is a list of tasks that also holds what was done before.
+	// ownTasks compares a task list that also contains tasks from before the recording.
 	ownTasks
 )
 
@@ -36,19 +36,18 @@ func tolerate(how leniency, endpoint, field string) tolerance {
 	return tolerance{regexp.MustCompile(endpoint), regexp.MustCompile(`^(?:` + field + `)$`), how}
 }
 
-// tolerances, first match wins. Fields are written as they are reported:
-// data[qemu/110].uptime.
+// The first matching tolerance applies. Fields are written as in the report: data[qemu/110].uptime.
 var tolerances = []tolerance{
-	// When something happened, and which process did it.
+	// Timestamps and process IDs.
 	tolerate(sameType, ``, `.*\.(starttime|endtime|pstart|pid|ctime|time|localtime|snaptime|next-run)`),
-	// What the guests of the recorder's host and the host itself consumed.
+	// Resource usage of the recorded host and its guests.
 	tolerate(sameType, `^GET /(cluster/resources|pools|nodes/[^/]+/(qemu|lxc))`, `.*\.(cpu|mem|memhost|disk|diskread|diskwrite|netin|netout|uptime|freemem|pressure\w+)`),
 	tolerate(sameType, `^GET /(cluster/resources|pools|nodes)`, `.*\[(node|storage)/[^]]+\]\.(uptime|cpu|mem|disk|maxcpu|maxmem|maxdisk)`),
 	tolerate(sameType, `^GET /nodes/[^/]+/storage`, `.*\.(total|avail|used|used_fraction)`),
 	tolerate(sameType, `^GET /nodes/[^/]+/status`, `data\.(cpuinfo|memory|rootfs|swap|ksm|loadavg|uptime|idle|wait|cpu|current-kernel|kversion|boot-info)\b.*`),
 	tolerate(sameType, `/agent(/network-get-interfaces)?$`, `data\.result\[\w+\]\.statistics\..*`),
 	tolerate(sameType, `/agent/get-time$`, `data\.result`),
-	// A diff of two files with their times.
+	// A diff of two files, which includes their timestamps.
 	tolerate(sameType, `^GET /nodes/[^/]+/network$`, `changes`),
 	// Hash order.
 	tolerate(anyOrder, `storage|^GET /(cluster/resources|pools)`, `.*\.content`),
@@ -63,12 +62,12 @@ var tolerances = []tolerance{
 	tolerate(ordered, `^GET .*/(rules|snapshot)$`, `data`),
 }
 
-// comparison collects how an answer of the lab differs from the recorded one.
+// comparison collects the differences between the lab's response and the recorded one.
 type comparison struct {
 	bindings *bindings
 	endpoint string
 	diffs    []string
-	// progress is set where a log has progress lines: their count is not compared.
+	// progress is set if a log has progress lines, whose count is not compared.
 	progress bool
 }
 
@@ -141,8 +140,8 @@ func (c *comparison) text(at, want, got string) {
 	}
 }
 
-// list compares element by element where PVE's order means something, else
-// pairs what names the same thing.
+// list compares element by element if PVE's order is significant. Otherwise it pairs elements by
+// name.
 func (c *comparison) list(at string, want, got []any) {
 	how := c.leniency(at)
 	if how == sameType {
@@ -211,7 +210,7 @@ func (c *comparison) scalars(at string, want, got []any) {
 	}
 }
 
-// ownTasks keeps the tasks that both sides know: the recorder's node had a past.
+// ownTasks keeps the tasks that exist on both sides, because the recorded node had earlier tasks.
 func (c *comparison) ownTasks(want, got []any) (w, g []any) {
 	upid := func(v any) string {
 		m, _ := v.(map[string]any)
@@ -226,18 +225,18 @@ func (c *comparison) ownTasks(want, got []any) (w, g []any) {
 	return w, g
 }
 
-// hostRE is what the recorder's qemu-img called itself, and process ids in file names.
+// hostRE matches the name of qemu-img on the recorded host, and process IDs in file names.
 var hostRE = regexp.MustCompile(`(qemu-img)\.real|(/tmp_|\.tmp_dwnl\.)\d+`)
 
-// speedRE is the speed of an unpacking.
+// speedRE matches an extraction speed.
 var speedRE = regexp.MustCompile(`, \d+(\.\d+)?MiB/s`)
 
-// wgetRE is when and how fast wget loaded a file, and under which name.
+// wgetRE matches the time, speed and temporary file name of a wget download.
 var wgetRE = regexp.MustCompile(`\d{4}-\d\d-\d\d \d\d:\d\d:\d\d|\([\d.]+ [KMG]?B/s\)| *[\d.]+[KMG]?=[\d.]+s|tmp_(dwnl|dcom)\.\d+|0K[ .]+100%`)
 
 var progressRE = regexp.MustCompile(`^transferred \d`)
 
-// logLines are the texts of a log; progress is there on both sides or on none.
+// logLines returns the texts of both logs. Either both must have progress lines or neither.
 func (c *comparison) logLines(at string, want, got []any) (w, g []any) {
 	texts := func(lines []any) (out []any, progress bool) {
 		for _, l := range lines {
@@ -262,20 +261,19 @@ func (c *comparison) logLines(at string, want, got []any) (w, g []any) {
 	return w, g
 }
 
-// naming are the fields that tell a list's elements apart, the best first.
+// naming lists the fields that identify a list element, in order of preference.
 var naming = []string{
 	"upid", "id", "key", "sid", "volid", "vmid", "storage", "poolid", "userid", "tokenid",
 	"groupid", "roleid", "realm", "iface", "subdir", "rule", "macro", "cidr", "name", "vnet", "zone", "controller", "plugin", "node",
 }
 
-// madeUp reports whether a name is one that the lab has made up, and no recorded one's yet.
+// madeUp reports whether name was generated by the lab and is not yet bound to a recorded one.
 func (c *comparison) madeUp(name string) bool {
 	_, known := c.bindings.toRecord[name]
 	return !known && tokens.FindString(name) == name
 }
 
-// nameOf names a list's element by what PVE tells such elements apart by, or by
-// its place.
+// nameOf names a list element by its identifying field, or else by its index.
 func (c *comparison) nameOf(v any, place int) string {
 	m, ok := v.(map[string]any)
 	if !ok {

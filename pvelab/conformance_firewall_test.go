@@ -1,7 +1,6 @@
 package pvelab
 
-// The recorder's unrecorded steps in the topic about the firewall. What PVE
-// says of its macros is its own prose.
+// Unrecorded steps of the firewall topic. The descriptions of the macros are PVE's own prose.
 func init() {
 	unrecorded["09"] = map[int][]step{
 		1:  {createGuest("vmid=110&name=c110&memory=64&scsi0=local:1")},

@@ -11,8 +11,8 @@ import (
 	"strings"
 )
 
-// The recorder's unrecorded steps and the lab's deviations in the topics about containers'
-// systems and templates, and about the formats of images.
+// Unrecorded steps and known deviations of the topics on container operating systems and templates,
+// and on image formats.
 func init() {
 	floors["9.2"] += 479
 	floors["8.4"] += 473
@@ -39,8 +39,8 @@ func rawLinesOf601(r *replay) {
 	}
 }
 
-// recordedImage is a file of that size in bytes and of the kind that a note names, with a
-// disk of 1 MiB. Zeroes stand for all others.
+// recordedImage returns a file of size bytes, of the kind that note names, containing a 1 MiB disk.
+// For any other kind it returns zeros.
 func recordedImage(note string, size int) []byte {
 	data := make([]byte, size)
 	switch {
@@ -48,7 +48,7 @@ func recordedImage(note string, size int) []byte {
 		var archive bytes.Buffer
 		w := tar.NewWriter(&archive)
 		for name, content := range map[string][]byte{"tiny.ovf": []byte("<Envelope/>"), "disk1.vmdk": recordedImage(" vmdk", sectorSize)} {
-			_ = w.WriteHeader(&tar.Header{Name: name, Size: int64(len(content))}) // A buffer takes all.
+			_ = w.WriteHeader(&tar.Header{Name: name, Size: int64(len(content))}) // Writing to a buffer cannot fail.
 			_, _ = w.Write(content)
 		}
 		_ = w.Close()
@@ -63,10 +63,10 @@ func recordedImage(note string, size int) []byte {
 	return data
 }
 
-// serveImages gives the lab the files of the recorder's server, in their sizes.
+// serveImages offers the lab the files of the recorder's web server, with their original sizes.
 func serveImages(r *replay) {
 	const octets, gz = "application/octet-stream", "application/gzip"
-	zeroes, err := os.ReadFile("testdata/zeros.raw.gz") // 1 MiB, packed by gzip.
+	zeroes, err := os.ReadFile("testdata/zeros.raw.gz") // 1 MiB, compressed with gzip.
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -89,7 +89,7 @@ func serveImages(r *replay) {
 	})
 }
 
-// recordedSize is what a content list of the topic tells of a volume.
+// recordedSize returns a volume's size according to a content list in the topic.
 func recordedSize(r *replay, volid string) int64 {
 	for _, e := range r.topic.exchanges {
 		body, _ := e.Body.(map[string]any)

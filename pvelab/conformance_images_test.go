@@ -11,8 +11,8 @@ import (
 	"strings"
 )
 
-// recordersServer has what the recorder's had, all of zeroes: files of the size of the one
-// that it uploaded, and such a file packed.
+// recordersServer serves the same files as the recorder's web server, filled with zeros: files of
+// the uploaded file's size, and a compressed one.
 func recordersServer(_ context.Context, url string) (*remoteFile, error) {
 	name, known := strings.CutPrefix(url, "http://127.0.0.1:8099/")
 	if !known {
@@ -30,10 +30,10 @@ func recordersServer(_ context.Context, url string) (*remoteFile, error) {
 	return &remoteFile{data: content, size: int64(len(content)), kind: kinds[path.Ext(name)]}, nil
 }
 
-// packedSize is the size in bytes of the recorder's packed file.
+// packedSize is the size in bytes of the recorder's compressed file.
 const packedSize = 366
 
-// packed fills a packed file up by a comment.
+// packed compresses content and pads the result to packedSize with a comment.
 func packed(content []byte) []byte {
 	var out bytes.Buffer
 	for comment := ""; out.Len() != packedSize; comment += "x" {
@@ -49,7 +49,7 @@ func packed(content []byte) []byte {
 	return out.Bytes()
 }
 
-// offering gives the node the list of appliances that the recorder's had.
+// offering gives the node the recorded list of appliances.
 func offering(r *replay) {
 	for _, e := range r.topic.exchanges {
 		if !strings.HasSuffix(e.Path, "/aplinfo") || e.Method != http.MethodGet {

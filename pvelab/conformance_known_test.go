@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// deviation is a group of recordings that the lab answers otherwise on purpose.
+// deviation is a group of recorded exchanges to which the lab deliberately responds differently.
 type deviation struct {
-	// version is "" for both.
+	// version is "" for both versions.
 	version, topic string
 	numbers        []int
 	why            string
@@ -15,7 +15,7 @@ type deviation struct {
 
 const noMakers = "it names the makers of processors"
 
-// deviations must each hold: one that is answered alike after all fails the test.
+// Every deviation must still apply: the test fails if the lab's response matches the recording.
 var deviations = []deviation{
 	{"", "03", []int{11}, noMakers},
 	{"", "05", []int{33}, "the recorder's stand-in for ACME had no plugins"},
@@ -40,7 +40,7 @@ func omit(endpoint, why string) omission {
 	return omission{regexp.MustCompile(`^\w+ ` + endpoint), why}
 }
 
-// omissions, first match wins.
+// The first matching omission applies.
 var omissions = []omission{
 	omit(`/(cluster/backup|nodes/{node}/vzdump/defaults|.*/prunebackups$)`, "what a node backs up, and removes, unless it is told"),
 	omit(`/access/domains/{realm}/sync$`, "the lab reaches no directories"),

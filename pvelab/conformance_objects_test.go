@@ -2,7 +2,7 @@ package pvelab
 
 import "path"
 
-// The recorder's unrecorded steps in the topics about cluster and node objects.
+// Unrecorded steps of the topics on cluster and node objects.
 func init() {
 	unrecorded["05"][92] = []step{lastJob(92)}
 	bridges := []step{
@@ -14,8 +14,8 @@ func init() {
 	unrecorded["bj"] = map[int][]step{1: {asRoot("POST", "/pools", "poolid=tfpool")}}
 }
 
-// lastJob pairs the recorded id of a job that PVE named by itself, and that no list has
-// shown, with the newest one of the lab.
+// lastJob binds a recorded job ID, which PVE generated and no list has shown, to the lab's newest
+// job.
 func lastJob(n int) step {
 	return func(r *replay) {
 		for _, e := range r.topic.exchanges {

@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// The recorder's unrecorded steps and the lab's deviations in the topics about
-// virtual machines.
+// Unrecorded steps and known deviations of the topics on virtual machines.
 func init() {
 	unrecorded["06"] = map[int][]step{
 		107: {booting(110)}, 108: {booting(110)}, 125: {booting(110)},
@@ -18,7 +17,7 @@ func init() {
 	}
 	unrecorded["07"] = qemuErrorSteps()
 	unrecorded["08"] = map[int][]step{
-		// There is no system on its disk.
+		// Its disk has no operating system.
 		5:  {func(r *replay) { r.lab.Faults().IgnoreShutdown(110, true) }},
 		13: {pause(5 * time.Second)},
 		38: {loseVolume("local:110/vm-110-disk-0.raw")},
@@ -41,8 +40,8 @@ func init() {
 
 func createGuest(query string) step { return asRoot("POST", "/nodes/pve1/qemu", query) }
 
-// booting keeps a guest at the begin of its boot, however long the replay takes, and
-// booted lets it end.
+// booting keeps a guest at the start of its boot, however long the replay takes. booted lets the
+// boot finish.
 func booting(vmid int) step { return bootSince(vmid, time.Hour) }
 func booted(vmid int) step  { return bootSince(vmid, -time.Hour) }
 
@@ -59,8 +58,7 @@ func bootSince(vmid int, fromNow time.Duration) step {
 	}
 }
 
-// silence keeps a guest from hearing of a shutdown, and its agent from answering,
-// as while it boots.
+// silence makes a guest ignore shutdown requests and its agent stop responding, as during a boot.
 func silence(vmid int, on bool) step {
 	return func(r *replay) {
 		r.lab.Faults().IgnoreShutdown(vmid, on)
@@ -68,14 +66,14 @@ func silence(vmid int, on bool) step {
 	}
 }
 
-// guestExists waits until a worker has made its guest.
+// guestExists waits until a worker has created its guest.
 func guestExists(vmid int) step {
 	return func(r *replay) {
 		r.until(fmt.Sprint("there is a guest ", vmid), func() bool { return r.lab.guests[vmid] != nil })
 	}
 }
 
-// until waits for something to be the case; it is looked at with the lab's lock held.
+// until waits for a condition, which it checks with the lab's lock held.
 func (r *replay) until(what string, holds func() bool) {
 	for range 60000 {
 		done := false
@@ -100,7 +98,7 @@ func lockVM(vmid int, lock string) step {
 	}
 }
 
-// loseVolume removes a volume under its VM.
+// loseVolume removes a volume that a VM still refers to.
 func loseVolume(volid string) step {
 	return func(r *replay) {
 		r.lab.locked(func() {
@@ -111,12 +109,12 @@ func loseVolume(volid string) step {
 	}
 }
 
-// forget takes an option out of a VM's configuration and nothing else.
+// forget removes an option from a VM's configuration, without side effects.
 func forget(vmid int, key string) step {
 	return func(r *replay) { r.lab.locked(func() { delete(r.lab.guests[vmid].conf, key) }) }
 }
 
-// qemuErrorSteps removes VM 120 after each creation that succeeded.
+// qemuErrorSteps removes VM 120 after each successful create.
 func qemuErrorSteps() map[int][]step {
 	remove := asRoot("DELETE", "/nodes/pve1/qemu/120", "")
 	steps := map[int][]step{
@@ -129,8 +127,7 @@ func qemuErrorSteps() map[int][]step {
 	return steps
 }
 
-// propertySteps clears the slot of the disk between its settings; the first
-// name for a disk was taken.
+// propertySteps clears the disk's slot between its settings. The first disk name was already taken.
 func propertySteps() map[int][]step {
 	steps := map[int][]step{
 		1: {
@@ -138,7 +135,7 @@ func propertySteps() map[int][]step {
 			asRoot("POST", "/nodes/pve1/storage/local/content", "vmid=140&filename=vm-140-disk-0.raw&size=4M"),
 		},
 	}
-	// The recorder's host could not enrol keys: the image stayed behind.
+	// The recorded host could not enroll keys, which left the image behind.
 	steps[185] = []step{asRoot("PUT", "/nodes/pve1/qemu/140/config", "delete=efidisk0"), forget(140, "unused0")}
 	const firstDisk, lastDisk = 31, 83
 	for n := firstDisk; n <= lastDisk; n += 2 {

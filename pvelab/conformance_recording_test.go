@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// exchange is one genuine request to PVE and its answer.
+// exchange is one request to a real PVE and its response.
 type exchange struct {
 	N              int               `json:"n"`
 	Note           string            `json:"note"`
@@ -32,13 +32,13 @@ type exchange struct {
 // formFields are a multipart body's fields in the recorded order.
 type formFields []formField
 
-// formField is a value, or the name of a file of size bytes.
+// formField is a value, or the name and size in bytes of a file.
 type formField struct {
 	name, value string
 	size        int
 }
 
-// UnmarshalJSON keeps the order, which PVE's parser minds.
+// UnmarshalJSON preserves the order, which matters to PVE's parser.
 func (f *formFields) UnmarshalJSON(raw []byte) error {
 	dec := json.NewDecoder(bytes.NewReader(raw))
 	if _, err := dec.Token(); err != nil {
@@ -67,10 +67,10 @@ func (f *formFields) UnmarshalJSON(raw []byte) error {
 	return nil
 }
 
-// apiPath is the path below /api2/json.
+// apiPath returns the path below /api2/json.
 func (e *exchange) apiPath() string { return strings.TrimPrefix(e.Path, "/api2/json") }
 
-// topic is one file of recordings, in the order in which they were made.
+// topic is one file of recordings, in the order they were made.
 type topic struct {
 	id, name  string
 	exchanges []*exchange

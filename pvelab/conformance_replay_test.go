@@ -17,17 +17,17 @@ import (
 	"time"
 )
 
-// outcome is what came of one recorded exchange.
+// outcome classifies the replay of one recorded exchange.
 type outcome int
 
 const (
-	// alike: the lab answers as PVE did.
+	// alike: the lab responds as PVE did.
 	alike outcome = iota
-	// differs: the lab answers otherwise.
+	// differs: the lab responds differently.
 	differs
 	// unserved: the lab has no such endpoint.
 	unserved
-	// orphaned: it polls a task that only an unserved endpoint would have begun.
+	// orphaned: the request polls a task that an unserved endpoint would have started.
 	orphaned
 )
 
@@ -35,12 +35,12 @@ const (
 type result struct {
 	*exchange
 	outcome outcome
-	// endpoint is "METHOD /path" in the schema's spelling.
+	// endpoint is "METHOD /path" as the schema writes it.
 	endpoint string
 	diffs    []string
 }
 
-// replay sends one topic's recorded requests to a lab of its own.
+// replay sends one topic's recorded requests to a dedicated lab.
 type replay struct {
 	t        *testing.T
 	lab      *Lab
@@ -48,7 +48,7 @@ type replay struct {
 	client   *http.Client
 	bindings *bindings
 	schema   *router
-	// secrets are tokens by id; ticket and csrf come from the last login.
+	// secrets maps token IDs to their secrets. ticket and csrf come from the last login.
 	secrets      map[string]string
 	ticket, csrf string
 	begun        time.Time
@@ -64,7 +64,7 @@ func newReplay(t *testing.T, version string, tp *topic, schema *router) *replay 
 	if !pool.AppendCertsFromPEM(l.CAPEM()) {
 		t.Fatal("the lab's CA is no certificate")
 	}
-	// Most answers close the connection: what a handshake costs is half of the time.
+	// Most responses close the connection, so handshakes account for half of the run time.
 	transport := &http.Transport{TLSClientConfig: &tls.Config{
 		RootCAs: pool, MinVersion: tls.VersionTLS13,
 		CurvePreferences: []tls.CurveID{tls.CurveP256}, ClientSessionCache: tls.NewLRUClientSessionCache(0),
@@ -78,8 +78,7 @@ func newReplay(t *testing.T, version string, tp *topic, schema *router) *replay 
 	}
 }
 
-// run replays the topic in order, each exchange after what the recorder did
-// before it without recording.
+// run replays the topic in order, running the unrecorded steps before each exchange.
 func (r *replay) run() []result {
 	steps := unrecorded[r.topic.id]
 	results := make([]result, 0, len(r.topic.exchanges))
@@ -91,7 +90,7 @@ func (r *replay) run() []result {
 			freeGuest(vmid)(r)
 		}
 		if r.overlaps(i) {
-			// Until something has to be waited for.
+			// The clock stays frozen until there is something to wait for.
 			r.lab.clock.Freeze()
 		}
 		results = append(results, r.exchange(e))
@@ -105,7 +104,7 @@ func (r *replay) run() []result {
 	return results
 }
 
-// newGuestOf is the id of the VM that an accepted call creates, or 0.
+// newGuestOf returns the VMID that a successful call creates, or 0.
 func newGuestOf(e *exchange) int {
 	if e.Method != http.MethodPost || e.Status != http.StatusOK {
 		return 0
@@ -120,7 +119,7 @@ func newGuestOf(e *exchange) int {
 	return number(fmt.Sprint(e.Params[key]))
 }
 
-// exchange sends one request and compares the answers.
+// exchange sends one request and compares the responses.
 func (r *replay) exchange(e *exchange) result {
 	res := result{exchange: e, endpoint: e.Method + " " + e.apiPath()}
 	if rt, _ := r.schema.find(e.Method, decodePath(e.apiPath())); rt != nil {
@@ -139,7 +138,7 @@ func (r *replay) exchange(e *exchange) result {
 	}
 	got := r.send(e)
 	c := &comparison{bindings: r.bindings, endpoint: e.Method + " " + e.apiPath()}
-	// Where PVE cut the connection there is no status, and no reason to compare.
+	// If PVE closed the connection, there is no status or reason phrase to compare.
 	if got.status != e.Status || e.Status != 0 && !r.bindings.same(e.Reason, got.reason) {
 		c.differ("status", "%d %s, not %d %s", got.status, got.reason, e.Status, e.Reason)
 	}
@@ -159,9 +158,9 @@ func (r *replay) exchange(e *exchange) result {
 	return res
 }
 
-// compareHeaders compares the type and what becomes of the connection. PVE sends
-// two Connection headers with a protected method's success, of which the
-// recordings kept one: close and Keep-Alive.
+// compareHeaders compares the content type and whether the connection closes. When a protected
+// method succeeds, PVE sends two Connection headers, close and Keep-Alive. The recordings kept only
+// one.
 func (r *replay) compareHeaders(c *comparison, e *exchange, got labAnswer, endpoint string) {
 	if want := e.Headers["Content-Type"]; got.contentType != want {
 		c.differ("Content-Type", "%q, not %q", got.contentType, want)
@@ -173,7 +172,7 @@ func (r *replay) compareHeaders(c *comparison, e *exchange, got labAnswer, endpo
 	}
 }
 
-// polls reports whether a task was begun by a call of this topic.
+// polls reports whether a call in this topic started the task.
 func (r *replay) polls(upid string) bool {
 	for _, e := range r.topic.exchanges {
 		if m, ok := e.Body.(map[string]any); ok && m["data"] == upid {
@@ -183,7 +182,7 @@ func (r *replay) polls(upid string) bool {
 	return false
 }
 
-// ended reports whether the recording shows a task after its end.
+// ended reports whether the exchange shows a task that has ended.
 func ended(e *exchange) bool {
 	upid := upidIn(e.Path)
 	if upid == "" || e.Method != http.MethodGet {
@@ -192,8 +191,8 @@ func ended(e *exchange) bool {
 	return !strings.Contains(fmt.Sprint(e.Body), "status:running") && !strings.Contains(fmt.Sprint(e.Body), "t:no content")
 }
 
-// settle waits for the task that an answer began, as the recorder did: its next
-// request tells nothing of a task at work.
+// settle waits for the task that a response started, if the recorder did so too, that is, if its
+// next request shows no sign of a running task.
 func (r *replay) settle(e *exchange) {
 	m, ok := e.Body.(map[string]any)
 	if !ok {
@@ -204,8 +203,7 @@ func (r *replay) settle(e *exchange) {
 	}
 }
 
-// overlaps reports whether the recorder went on before the task of exchange i
-// was over.
+// overlaps reports whether the recorder continued before the task of exchange i had ended.
 func (r *replay) overlaps(i int) bool {
 	if overlapping[r.topic.id][r.topic.exchanges[i].N] {
 		return true
@@ -217,7 +215,7 @@ func (r *replay) overlaps(i int) bool {
 	return upidIn(next.Path) != "" && !ended(next)
 }
 
-// wait lets the lab's time pass until a task has stopped.
+// wait runs the lab's clock until a task has stopped.
 func (r *replay) wait(upid string) {
 	t, _ := r.lab.tasks.find("pve1", upid)
 	if t == nil {
@@ -229,12 +227,12 @@ func (r *replay) wait(upid string) {
 	}
 }
 
-// labAnswer is what the lab sent.
+// labAnswer is a response from the lab.
 type labAnswer struct {
 	status       int
 	reason, body string
 	contentType  string
-	// closes tells that the connection ends with the answer.
+	// closes is set if the connection closes after the response.
 	closes bool
 }
 
@@ -324,8 +322,8 @@ func (r *replay) request(e *exchange) (*http.Request, error) {
 	return req, nil
 }
 
-// multipart builds an upload of as many bytes as the recorded one. Their
-// checksum takes the place of the recorded file's.
+// multipart builds an upload of the same size as the recorded one. Its checksum replaces that of
+// the recorded file.
 func (r *replay) multipart(e *exchange) (io.Reader, string, error) {
 	var buf bytes.Buffer
 	w := multipart.NewWriter(&buf)
@@ -347,7 +345,7 @@ func (r *replay) multipart(e *exchange) (io.Reader, string, error) {
 		}
 		size := f.size
 		if chunked {
-			size = 1 // PVE looks no further than the headers.
+			size = 1 // PVE reads only the headers.
 		}
 		data := make([]byte, size)
 		if r.topic.id == "v6" {
@@ -364,8 +362,7 @@ func (r *replay) multipart(e *exchange) (io.Reader, string, error) {
 	return &buf, w.FormDataContentType(), w.Close()
 }
 
-// parameter puts the lab's values where the recording has PVE's: tokens, the
-// password, and moments.
+// parameter replaces recorded values with the lab's: tokens, the password and timestamps.
 func (r *replay) parameter(name, value string) string {
 	switch {
 	case name == "password" && value == "REDACTED":
@@ -376,8 +373,8 @@ func (r *replay) parameter(name, value string) string {
 	return r.bindings.translate(value)
 }
 
-// authorise identifies the request as the recorder did, see the recordings'
-// field "auth".
+// authorise authenticates the request as the recorder did, according to the recording's "auth"
+// field.
 func (r *replay) authorise(req *http.Request, e *exchange) {
 	for _, h := range e.RequestHeaders {
 		k, v, _ := strings.Cut(h, ": ")
@@ -395,7 +392,7 @@ func (r *replay) authorise(req *http.Request, e *exchange) {
 	}
 }
 
-// remember keeps the credentials that an answer brings.
+// remember stores the credentials in a response.
 func (r *replay) remember(got labAnswer) {
 	m, _ := got.decoded().(map[string]any)
 	data, _ := m["data"].(map[string]any)

@@ -73,7 +73,7 @@ func deviationTable(b *strings.Builder, runs []*versionRun) {
 	b.WriteString("| PVE | recording | request | why |\n|---|---|---|---|\n" + strings.Join(lines, ""))
 }
 
-// find lists the requests of a topic's exchanges that fit, each once.
+// find lists the distinct requests of a topic's exchanges for which fits returns true.
 func (v *versionRun) find(topicID string, ns []int, fits func(result) bool) []string {
 	var out []string
 	for i, tp := range v.topics {
@@ -133,7 +133,7 @@ func allNumbers(byTopic map[string][]int) string {
 	return strings.Join(parts, ", ")
 }
 
-// numbers writes 05/1-3,7.
+// numbers formats exchange numbers, as in 05/1-3,7.
 func numbers(topicID string, ns []int) string {
 	ns = slices.Compact(slices.Sorted(slices.Values(ns)))
 	var parts []string

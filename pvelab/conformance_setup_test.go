@@ -13,14 +13,13 @@ import (
 const (
 	labSecret   = "5e5e5e5e-1111-4222-8333-444444444444"
 	labPassword = "conformance"
-	// afterwards is the place of steps after a topic's last exchange.
+	// afterwards is the key of the steps that follow a topic's last exchange.
 	afterwards = 1 << 30
-	// replaySpeed is how much faster than PVE the lab works while replaying.
+	// replaySpeed is how much faster than PVE the lab runs during a replay.
 	replaySpeed = 25
 )
 
-// recordersNode starts a lab that is as the recorder's node was when a topic
-// began.
+// recordersNode starts a lab in the state of the recorded node at the start of a topic.
 func recordersNode(t *testing.T, version string) *Lab {
 	t.Helper()
 	l, err := New(Options{Version: version, Nodes: []string{"pve1"}, Standalone: true, Speed: replaySpeed, Empty: true})
@@ -39,8 +38,7 @@ func recordersNode(t *testing.T, version string) *Lab {
 	return serving(t, l)
 }
 
-// furnish gives the lab the users, storages and templates that the recordings
-// show.
+// furnish adds the users, storages and templates that appear in the recordings.
 func furnish(l *Lab) error {
 	l.access.roles["LabAuditor"] = &role{privs: privSet(words("Datastore.Audit VM.Audit"))}
 	root := l.access.users["root@pam"]
@@ -85,7 +83,7 @@ func furnish(l *Lab) error {
 	return nil
 }
 
-// withoutTemplates leaves the node as it was when the topics v1 to va began.
+// withoutTemplates puts the node in its state at the start of topics v1 to va.
 func withoutTemplates(l *Lab) {
 	files := l.storages["local"].at("pve1")
 	for _, vmid := range []int{9000, 9001} {
@@ -108,8 +106,8 @@ func recordersTemplate(l *Lab, vmid int, conf guestConfig) {
 // step is something the recorder did without recording it.
 type step func(*replay)
 
-// asRoot makes a request as root@pam!lab and expects it to succeed; a task that
-// it begins is waited for.
+// asRoot sends a request as root@pam!lab, expects it to succeed, and waits for any task that it
+// starts.
 func asRoot(method, path, query string) step {
 	return func(r *replay) {
 		got := request(r, method, path, query)
@@ -120,8 +118,8 @@ func asRoot(method, path, query string) step {
 	}
 }
 
-// earlierGuest lets the cluster remember the figures of a VM 110 that is gone, as
-// it did when 9.2 was recorded.
+// earlierGuest makes the cluster remember the statistics of a deleted VM 110, as it did when 9.2
+// was recorded.
 func earlierGuest(r *replay) {
 	if r.lab.opts.Version == "8.4" {
 		return
@@ -131,7 +129,7 @@ func earlierGuest(r *replay) {
 	freeGuest(110)(r)
 }
 
-// begin is asRoot without the waiting.
+// begin is like asRoot but does not wait.
 func begin(method, path, query string) step {
 	return func(r *replay) { request(r, method, path, query) }
 }
@@ -149,7 +147,7 @@ func request(r *replay, method, path, query string) labAnswer {
 	return got
 }
 
-// pause lets PVE's time pass.
+// pause advances simulated time.
 func pause(d time.Duration) step {
 	return func(r *replay) {
 		r.lab.clock.Thaw()
@@ -157,7 +155,7 @@ func pause(d time.Duration) step {
 	}
 }
 
-// unrecorded are the recorder's steps by topic and the exchange they precede.
+// unrecorded lists the recorder's steps by topic and by the exchange that they precede.
 var unrecorded = map[string]map[int][]step{
 	"tp": {30: {broadcastNow}},
 	"05": {
@@ -207,11 +205,11 @@ var unrecorded = map[string]map[int][]step{
 	},
 }
 
-// broadcastNow does what pvestatd does every ten seconds. While replaying it does
-// so only when told to.
+// broadcastNow does what pvestatd does every ten seconds. During a replay, it broadcasts only on
+// demand.
 func broadcastNow(r *replay) { r.lab.locked(func() { broadcastForGood(r.lab) }) }
 
-// broadcastForGood keeps what is told from growing old, however long the replay takes.
+// broadcastForGood broadcasts a status that never expires, however long the replay takes.
 func broadcastForGood(l *Lab) {
 	l.broadcastAll()
 	for id, told := range l.status {
@@ -220,11 +218,11 @@ func broadcastForGood(l *Lab) {
 	}
 }
 
-// stop freezes the lab's time.
+// stop freezes the lab's clock.
 func stop(r *replay) { r.lab.clock.Freeze() }
 
-// cloneStarted lets a clone go on until its first disk is done, from when its
-// configuration is complete but for the other disks.
+// cloneStarted lets a clone run until its first disk is done. From then on, its configuration is
+// complete except for the other disks.
 func cloneStarted(vmid int) step {
 	return func(r *replay) {
 		stepUntil(r.t, r.lab.clock, func() (done bool) {
@@ -234,8 +232,8 @@ func cloneStarted(vmid int) step {
 	}
 }
 
-// interruptClone finds the moment in which the recorder's abort reached the
-// clone: while the first disk was made, and after the end with 8.4.
+// interruptClone advances to the point at which the recorder's abort reached the clone: during the
+// creation of the first disk or, on 8.4, after the clone had ended.
 func interruptClone(r *replay) {
 	if r.lab.opts.Version == "8.4" {
 		tasksOver(r)
@@ -246,13 +244,14 @@ func interruptClone(r *replay) {
 	})
 }
 
-// stepUntil lets whoever sleeps pass one sleep at a time, and leaves the lab's
-// time frozen once something is the case.
+// stepUntil wakes sleeping goroutines one sleep at a time, and leaves the clock frozen once done
+// returns true.
 func stepUntil(t *testing.T, clock *Clock, done func() bool) {
 	t.Helper()
 	clock.Freeze()
 	eventually(t, "what the clock is stepped for", func() bool {
-		// Only who has waited before the look may pass, or it would be a step too many.
+		// Wake only the goroutines that were already waiting before the check, or the clock would
+		// advance one step too far.
 		later := make(chan struct{})
 		clock.mu.Lock()
 		earlier := clock.thawed
@@ -270,7 +269,7 @@ func stepUntil(t *testing.T, clock *Clock, done func() bool) {
 	})
 }
 
-// tasksOver waits until no task is at work.
+// tasksOver waits until no task is running.
 func tasksOver(r *replay) {
 	r.lab.clock.Thaw()
 	for _, t := range r.lab.tasks.busy() {
@@ -278,22 +277,22 @@ func tasksOver(r *replay) {
 	}
 }
 
-// busy are the tasks at work.
+// busy returns the running tasks.
 func (s *taskStore) busy() []*task {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Clone(s.started)
 }
 
-// wrote reports whether the task's log has a line that begins so, or has ended.
+// wrote reports whether the task has ended or its log has a line that starts with prefix.
 func (t *task) wrote(prefix string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.exit != "" || slices.ContainsFunc(t.log, func(l string) bool { return strings.HasPrefix(l, prefix) })
 }
 
-// freeGuest destroys a guest where there is one: an id that PVE accepted for a
-// new guest was free.
+// freeGuest destroys a guest if it exists, because a VMID that PVE accepted for a new guest must
+// have been free.
 func freeGuest(vmid int) step {
 	return func(r *replay) {
 		kind, running := "", false
@@ -313,8 +312,8 @@ func freeGuest(vmid int) step {
 	}
 }
 
-// uploadNames are the file names that the recorder sent in topic 04; the
-// recordings tell only which file it was.
+// uploadNames are the file names that the recorder sent in topic 04. The recordings show only which
+// file it was.
 var uploadNames = map[int]string{
 	35: "tiny.iso", 39: "tiny.iso", 40: "tiny.iso", 41: "tiny2.iso", 44: "tiny3.iso", 47: "tiny.iso", 48: "tiny.tar.gz",
 	49: "tiny.txt", 50: "tiny.iso", 51: "tiny.iso", 52: "tiny.iso", 53: "tiny.iso", 54: "tiny.iso", 56: "tiny übung 1.iso", 57: "tiny.iso",
@@ -327,8 +326,8 @@ func poolRight(path, role string) step {
 	}.Encode())
 }
 
-// overlapping are the calls after whose answer the recorder went on at once,
-// while the task was at work.
+// overlapping lists the calls after which the recorder continued immediately, while the task was
+// still running.
 var overlapping = map[string]map[int]bool{
 	"08": {19: true},
 	"17": {4: true, 14: true, 19: true},

@@ -8,13 +8,12 @@ import (
 	"time"
 )
 
-// The recorder's unrecorded steps and the lab's deviations in the topics about
-// containers.
+// Unrecorded steps and known deviations of the topics on containers.
 func init() {
 	const small = "&memory=64&rootfs=local:0.1"
 	unrecorded["11"] = map[int][]step{
 		27: {removeCT(211)}, 38: {removeCT(211)},
-		// The worker that makes a template is not waited for.
+		// The recorder did not wait for the worker that creates a template.
 		98: {stop}, 100: {pause(4 * time.Second)},
 		109: {recordedBackup},
 		124: {changeCT(210, "protection", "1")},
@@ -51,8 +50,8 @@ func merge(topic string, steps map[int][]step) {
 	}
 }
 
-// recordedBackup gives the lab's backup of container 210 the recorded one's name, size and
-// time, which the requests that follow are about.
+// recordedBackup gives the lab's backup of container 210 the recorded name, size and time, which
+// later requests refer to.
 func recordedBackup(r *replay) {
 	i := slices.IndexFunc(r.topic.exchanges, func(e *exchange) bool { return e.N == 109 })
 	body, _ := r.topic.exchanges[i].Body.(map[string]any)
@@ -97,7 +96,7 @@ func ctPropertySteps(create step) map[int][]step {
 	return steps
 }
 
-// clearMount removes mp0 of 141 and its volume where there is one.
+// clearMount removes mp0 of container 141 and its volume, if there is one.
 func clearMount(r *replay) {
 	set := false
 	r.lab.locked(func() { set = r.lab.guests[141].conf["mp0"] != "" })

@@ -15,11 +15,11 @@ var (
 	onlyVersion  = cli.String("version", "", "replay this version only")
 )
 
-// floors are how many recordings of each version the lab answered alike when
-// this was last written down. They only ever rise.
+// floors is the minimum number of recordings per version that the lab must match. The numbers may
+// only increase.
 var floors = map[string]int{"9.2": 3168, "8.4": 1760}
 
-// TestConformance replays genuine exchanges with PVE against the lab.
+// TestConformance replays exchanges recorded on a real PVE against the lab.
 //
 //	go test ./pvelab -run TestConformance -v -topics 06 -version 9.2
 //	go test ./pvelab -run TestConformance -update
@@ -39,7 +39,7 @@ func TestConformance(t *testing.T) {
 	compareReport(t, report(runs))
 }
 
-// compareReport holds CONFORMANCE.md against what was found, or writes it.
+// compareReport compares CONFORMANCE.md with the results, or updates it.
 func compareReport(t *testing.T, found string) {
 	t.Helper()
 	const file = "CONFORMANCE.md"
@@ -92,7 +92,7 @@ func (v *versionRun) replay(t *testing.T) {
 	}
 }
 
-// judge reports what differs without a reason, and reasons that no longer hold.
+// judge reports unexplained differences, and listed deviations that no longer apply.
 func (v *versionRun) judge(t *testing.T, topicID string, results []result) {
 	t.Helper()
 	for _, r := range results {
@@ -108,8 +108,7 @@ func (v *versionRun) judge(t *testing.T, topicID string, results []result) {
 	}
 }
 
-// everyMethod routes to all of a version's methods, whether the lab serves them or
-// not.
+// everyMethod returns a router with all of a version's methods, whether or not the lab serves them.
 func everyMethod(t *testing.T, version string) *router {
 	t.Helper()
 	r := newRouter()
@@ -131,7 +130,7 @@ func (n tally) share() float64 {
 	return 100 * float64(n.alike) / float64(n.served())
 }
 
-// count tallies one topic, or all with "".
+// count tallies one topic, or all topics if topicID is "".
 func (v *versionRun) count(topicID string) tally {
 	var n tally
 	for i, rs := range v.results {

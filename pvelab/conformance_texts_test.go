@@ -1,7 +1,7 @@
 package pvelab
 
-// The recorder's unrecorded steps and the lab's deviations in the topic about the texts of
-// guests. 8.4's has 19 exchanges fewer before the snapshots.
+// Unrecorded steps and known deviations of the topic on guests' text fields. The 8.4 recording has
+// 19 fewer exchanges before the snapshots.
 func init() {
 	const fewer = 19
 	merge("v8", map[int][]step{
@@ -15,23 +15,24 @@ func init() {
 		older[i] = n - fewer
 	}
 	deviations = append(deviations, deviation{"9.2", "v8", lists, stray}, deviation{"8.4", "v8", older, stray})
-	// Two snapshots come in the order of a hash.
+	// Two snapshots are returned in hash order.
 	tolerances = append([]tolerance{tolerate(exactly, `^GET .*/qemu/800/snapshot$`, `data`)}, tolerances...)
 }
 
-// handWrittenSnapshot is a section in the file of a container whose volumes take no snapshots.
+// handWrittenSnapshot adds a snapshot section to the configuration of a container whose volumes do
+// not support snapshots.
 func handWrittenSnapshot(r *replay) {
 	r.lab.locked(func() {
 		g := r.lab.guests[801]
 		g.snapshots["s1"] = g.conf.forSnapshot()
-		g.snapshots["s1"]["description"] = "" // Its digest is not that of a file that PVE wrote.
+		g.snapshots["s1"]["description"] = "" // Its digest differs from that of a file written by PVE.
 		g.snapshots["s1"]["snaptime"], g.conf["parent"] = "1798250000", "s1"
 	})
 }
 
-// handWrittenJob is a replication job, which the API of a single node refuses.
+// handWrittenJob adds a replication job directly, because the API of a single node rejects it.
 func handWrittenJob(r *replay) {
-	stop(r) // The scheduler would write the job's source at the next minute.
+	stop(r) // The scheduler would set the job's source at the next minute.
 	r.lab.locked(func() {
 		r.lab.replications["800-0"] = &replication{guest: 800, conf: section{"type": "local", "target": "pve2", "disable": "1"}, duration: -1}
 	})

@@ -6,10 +6,10 @@ import (
 	"slices"
 )
 
-// The recorder's unrecorded steps and the lab's deviations in the topics about a new boot
-// disk, volumes of other guests, and what goes with a guest.
+// Unrecorded steps and known deviations of the topics on a new boot disk, other guests' volumes,
+// and what is deleted with a guest.
 func init() {
-	floors["9.2"] += 1458 // With v8.
+	floors["9.2"] += 1458 // Includes v8.
 	floors["8.4"] += 1423
 	merge("v1", map[int][]step{
 		1:   {earlierACL},
@@ -33,7 +33,7 @@ func init() {
 	)
 }
 
-// onlyIn is a step of one version's recording.
+// onlyIn restricts a step to one version's recording.
 func onlyIn(version string, s step) step {
 	return func(r *replay) {
 		if r.lab.opts.Version == version {
@@ -42,14 +42,13 @@ func onlyIn(version string, s step) step {
 	}
 }
 
-// hashOrder has the lab take the keys of a call in the order that the recorded node's hash
-// gave them.
+// hashOrder makes the lab process a call's keys in the recorded node's hash order.
 func hashOrder(first ...string) step {
 	return func(r *replay) { r.lab.locked(func() { r.lab.firstKeys = first }) }
 }
 
-// earlierACL gives the lab, in place of its own, the ACL lines of a user that the recorded
-// node had before the topic began.
+// earlierACL replaces the lab's ACL entries with those of a user that existed on the recorded node
+// before the topic started.
 func earlierACL(r *replay) {
 	i := slices.IndexFunc(r.topic.exchanges, func(e *exchange) bool { return e.Method == http.MethodGet && e.apiPath() == "/access/acl" })
 	if i < 0 {

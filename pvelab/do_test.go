@@ -13,7 +13,7 @@ func TestDo(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	l.Clock().Freeze() // What took time would never end.
+	l.Clock().Freeze() // A call that waited for the clock would never end.
 	for _, tc := range []struct {
 		method, path string
 		params       map[string]string

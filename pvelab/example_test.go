@@ -11,7 +11,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// A lab is asked as a Proxmox VE is, by any client.
+// Any Proxmox VE client can query a lab.
 func Example() {
 	lab, err := pvelab.New(pvelab.Options{Version: "9.2"})
 	if err != nil {
@@ -22,7 +22,7 @@ func Example() {
 	}
 	defer func() { _ = lab.Close() }()
 
-	// A client of your own needs lab.URL(), lab.CAPEM() and lab.Token("full").
+	// Your own client needs lab.URL(), lab.CAPEM() and lab.Token("full").
 	response, err := lab.Client().Get(lab.URL() + "/api2/json/nodes/pve1/qemu/9000/config")
 	if err != nil {
 		fmt.Println(err)
@@ -33,7 +33,7 @@ func Example() {
 	// Output: 200 OK debian-13
 }
 
-// Guests, storages and all else that the API can make are there at once.
+// Do immediately creates guests, storages and anything else that the API can create.
 func ExampleLab_Do() {
 	lab := start()
 	defer func() { _ = lab.Close() }()
@@ -62,7 +62,7 @@ func ExampleLab_Do() {
 	// Output: web running
 }
 
-// An answer is lost, when the call has done its work.
+// Drop a response after the call has taken effect.
 func ExampleFaults_Add() {
 	lab := start()
 	defer func() { _ = lab.Close() }()
@@ -82,7 +82,7 @@ func ExampleFaults_Add() {
 	// there is a pool: true
 }
 
-// A task is looked at while it is at work.
+// Inspect a task while it is running.
 func ExampleClock_Freeze() {
 	lab := start()
 	defer func() { _ = lab.Close() }()
@@ -119,7 +119,7 @@ func ExampleCounters() {
 	// Output: map[GET /nodes/{node}/qemu:2 GET /version:1]
 }
 
-// start returns a lab that takes a hundredth of the time that PVE takes.
+// start returns a lab that runs 100 times faster than PVE.
 func start() *pvelab.Lab {
 	lab, err := pvelab.New(pvelab.Options{Speed: 100})
 	if err != nil {
@@ -131,7 +131,7 @@ func start() *pvelab.Lab {
 	return lab
 }
 
-// data is what an answer of the API holds.
+// data returns the data field of an API response.
 func data(response *http.Response) any {
 	var body struct{ Data any }
 	err := json.NewDecoder(response.Body).Decode(&body)

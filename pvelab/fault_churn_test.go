@@ -2,8 +2,7 @@ package pvelab
 
 import "testing"
 
-// Lists fail where a guest vanishes while they are read; what is asked of one guest
-// does not.
+// List calls fail if a guest vanishes while they run. Calls for a single guest do not.
 func TestChurn(t *testing.T) {
 	t.Parallel()
 	l, c := vmLab(t, Options{})

@@ -233,7 +233,7 @@ func TestCounters(t *testing.T) {
 	}
 }
 
-// TestHeldAnswer: the call has done its work, and its answer waits.
+// The call takes effect, but its response is held back.
 func TestHeldAnswer(t *testing.T) {
 	t.Parallel()
 	l := startLab(t, Options{})

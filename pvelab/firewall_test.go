@@ -10,7 +10,7 @@ import (
 
 const fw110 = "/nodes/pve1/qemu/110/firewall"
 
-// firewallComments are the comments of a scope's rules, in their order.
+// firewallComments returns the comments of a scope's rules, in order.
 func firewallComments(t *testing.T, c *client, scope string) []string {
 	t.Helper()
 	return namesIn(c.must("GET", scope+"/rules"), "comment")

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestRulesThatContradict tells which rules PVE refuses in a cluster of three nodes.
+// TestRulesThatContradict checks which rules PVE rejects in a three-node cluster.
 func TestRulesThatContradict(t *testing.T) {
 	t.Parallel()
 	on := func(resources, nodes string) section {
@@ -18,7 +18,7 @@ func TestRulesThatContradict(t *testing.T) {
 	}
 	for name, s := range map[string]struct {
 		rules map[string]section
-		// wrong are the rules with conflicts, text is in one of these.
+		// wrong lists the rules with conflicts. text must appear in one of the conflicts.
 		wrong, text string
 	}{
 		"apart on three nodes":   {map[string]section{"a": affinity("negative", "vm:1,vm:2,vm:3")}, "", ""},

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// eventually waits until something is the case, for as long as the lab may need.
+// eventually polls until a condition is true, for as long as the lab may need.
 func eventually(t *testing.T, what string, is func() bool) {
 	t.Helper()
 	for range 30000 {
@@ -19,7 +19,7 @@ func eventually(t *testing.T, what string, is func() bool) {
 	t.Fatalf("%s does not happen", what)
 }
 
-// haLab is a lab with VM 100 and HA for it, requested started.
+// haLab returns a lab with VM 100 managed by HA, with the requested state started.
 func haLab(t *testing.T, version string) (*Lab, *client) {
 	t.Helper()
 	l, c := vmLab(t, Options{Version: version, Speed: 500})
@@ -29,7 +29,7 @@ func haLab(t *testing.T, version string) (*Lab, *client) {
 	return l, c
 }
 
-// service is a resource's entry in the manager's status.
+// service returns a resource's entry in the HA manager's status.
 func (c *client) service(sid string) map[string]any {
 	c.t.Helper()
 	e := element(c.must("GET", "/cluster/ha/status/current"), "service:"+sid)
@@ -70,8 +70,7 @@ func TestHAStopOnlyAsks(t *testing.T) {
 	}
 }
 
-// TestHAStartsAgain holds that a VM whose requested state is started does not
-// stay down.
+// A VM whose requested state is started does not stay down.
 func TestHAStartsAgain(t *testing.T) {
 	t.Parallel()
 	l, c := haLab(t, "9.2")
@@ -105,8 +104,7 @@ func TestHAGivesUp(t *testing.T) {
 	eventually(t, "the start", func() bool { return c.service("vm:100")["state"] == "started" })
 }
 
-// TestHARecovers holds that the services of a dead node go to a node that they
-// may run on.
+// The services of a dead node are recovered on a node that they are allowed to run on.
 func TestHARecovers(t *testing.T) {
 	t.Parallel()
 	l, c := haLab(t, "9.2")
@@ -128,8 +126,7 @@ func TestHARecovers(t *testing.T) {
 	}
 }
 
-// TestHAGroups holds that PVE 8 places by groups, and that neither version knows
-// what the other has instead.
+// PVE 8 places guests by HA groups, PVE 9 by rules, and neither supports the other's mechanism.
 func TestHAGroups(t *testing.T) {
 	t.Parallel()
 	l, c := haLab(t, "8.4")
@@ -213,8 +210,8 @@ func TestDestroyOfBoundGuests(t *testing.T) {
 	})
 }
 
-// TestHAMigrates: the task of a migration only asks HA, which moves the guest in
-// its next rounds and keeps it running.
+// The migration task only sends a request to HA, which moves the guest in its next rounds and keeps
+// it running.
 func TestHAMigrates(t *testing.T) {
 	t.Parallel()
 	for _, version := range []string{"9.2", "8.4"} {

@@ -18,7 +18,7 @@ func TestMigrationOfLocalVolumes(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		calls []string
-		// refusal is "" where the VM moves.
+		// refusal is "" if the migration succeeds.
 		refusal string
 	}{
 		"snapshot on thin LVM":          {vm("local-lvm:1", snapshot), "non-migratable snapshot exists"},

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// through is the same client at another node's endpoint.
+// through returns a copy of the client that uses another node's endpoint.
 func (c *client) through(l *Lab, node string) *client {
 	other := *c
 	other.base = l.NodeURL(node)
@@ -16,7 +16,7 @@ func (c *client) through(l *Lab, node string) *client {
 
 func status(list any, id string) any { return element(list, id)["status"] }
 
-// cutLab has VM 100 running on pve3, which is cut off.
+// cutLab returns a lab with VM 100 running on pve3, which is partitioned from the cluster.
 func cutLab(t *testing.T) (*Lab, *client) {
 	t.Helper()
 	l, c := vmLab(t, Options{})
@@ -28,7 +28,7 @@ func cutLab(t *testing.T) (*Lab, *client) {
 	return l, c
 }
 
-// A node without quorum answers from what it knew, while the others go on.
+// A node without quorum responds with stale data while the rest of the cluster moves on.
 func TestACutNodeKnowsWhatItKnew(t *testing.T) {
 	t.Parallel()
 	l, c := cutLab(t)
@@ -75,11 +75,11 @@ func TestACutNodeKnowsWhatItKnew(t *testing.T) {
 	}
 }
 
-// Before corosync has noticed, both sides call each other online.
+// Until corosync detects the partition, both sides report each other as online.
 func TestACutThatNobodyHasNoticed(t *testing.T) {
 	t.Parallel()
 	l, c := vmLab(t, Options{})
-	l.Faults().DelayStatd(true) // Else what pve3 has told grows old.
+	l.Faults().DelayStatd(true) // Otherwise pve3's last broadcast would expire.
 	if err := l.Faults().NodeCutUnnoticed("pve3"); err != nil {
 		t.Fatal(err)
 	}
@@ -101,7 +101,7 @@ func TestACutThatNobodyHasNoticed(t *testing.T) {
 	}
 }
 
-// What a guest does on the cut node is so after the join.
+// A guest's state change on the partitioned node persists after the node rejoins.
 func TestAStopOnACutNode(t *testing.T) {
 	t.Parallel()
 	l, c := cutLab(t)
@@ -114,7 +114,7 @@ func TestAStopOnACutNode(t *testing.T) {
 	}
 }
 
-// A node that runs a guest of HA's resets itself, unless HA hangs.
+// A partitioned node that runs an HA guest resets itself, unless HA hangs.
 func TestACutNodeFencesItself(t *testing.T) {
 	t.Parallel()
 	l, c := haLab(t, "9.2")
@@ -133,8 +133,8 @@ func TestACutNodeFencesItself(t *testing.T) {
 	})
 }
 
-// A node without corosync lists nobody as offline, and still hands calls on. The answers are
-// those of a real cluster.
+// A node without corosync lists no node as offline and still proxies calls. The expected responses
+// come from a real cluster.
 func TestANodeWithoutCorosync(t *testing.T) {
 	t.Parallel()
 	l, c := vmLab(t, Options{})

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// While a node's daemons restart, its connections are cut and others answer 595 for it.
+// While a node's daemons restart, its connections are dropped and other nodes return 595 for it.
 func TestRestartDaemons(t *testing.T) {
 	t.Parallel()
 	l, c := vmLab(t, Options{Speed: 50})
@@ -30,7 +30,7 @@ func TestRestartDaemons(t *testing.T) {
 	})
 }
 
-// A frozen node takes requests and answers them when it goes on.
+// A frozen node accepts requests and responds once it resumes.
 func TestNodeFreeze(t *testing.T) {
 	t.Parallel()
 	l, c := vmLab(t, Options{})

@@ -8,14 +8,13 @@ import (
 
 var digestRE = regexp.MustCompile(`"digest":"[0-9a-f]{40}"`)
 
-// asked is a call and what PVE answers: words of the error, or of the data with their
-// keys sorted.
+// asked is a call and part of PVE's response: of the error, or of the data with sorted keys.
 type asked struct {
 	call, want string
 }
 
-// ask makes a call such as "POST /cluster/backup id=a all=1" and returns its error, or
-// its data as JSON.
+// ask sends a call such as "POST /cluster/backup id=a all=1" and returns its error, or its data as
+// JSON.
 func ask(l *Lab, what string) string {
 	fields := strings.Fields(what)
 	given := map[string]string{}
@@ -30,8 +29,8 @@ func ask(l *Lab, what string) string {
 	return string(encode(data))
 }
 
-// answers holds a lab's answers against those of the real thing, one after another. A
-// digest is what PVE makes up.
+// answers checks a lab's responses against those of a real PVE, in order. Digests are masked,
+// because PVE generates them.
 func answers(t *testing.T, l *Lab, all []asked) {
 	t.Helper()
 	for _, a := range all {
@@ -110,7 +109,7 @@ func TestSDNInUse(t *testing.T) {
 	}
 }
 
-// A node whose address is configured nowhere any more is gone once it reloads.
+// A node whose address is no longer configured on any interface becomes unreachable after a reload.
 func TestNetworkCutsNodeOff(t *testing.T) {
 	t.Parallel()
 	l := seeded(t, Options{})

@@ -14,8 +14,7 @@ import (
 	"testing"
 )
 
-// TestPage_browser looks at the page with a real browser, which has to show what
-// changed after it was loaded.
+// TestPage_browser opens the page in a real browser, which must show changes made after it loaded.
 func TestPage_browser(t *testing.T) {
 	t.Parallel()
 	browser, err := exec.LookPath("chromium")

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// get reads a path of the web interface, without signing in.
+// get fetches a path of the web interface without logging in.
 func get(t *testing.T, l *Lab, path string) (int, http.Header, string) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, l.URL()+path, nil)

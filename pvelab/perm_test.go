@@ -8,8 +8,8 @@ import (
 	"terraform-provider-proxmox/pvelab/internal/apischema"
 )
 
-// permLab has alice with a separated and a plain token, bob in group ops, a pool
-// with VM 100 and storage local, and what grants says: path, kind, id, role,
+// permLab returns a lab with alice, who has tokens with and without privilege separation, bob in
+// group ops, and a pool with VM 100 and storage local. Each grant is: path, kind, id, role,
 // propagate ("+" or "").
 func permLab(t *testing.T, grants [][5]string) *Lab {
 	t.Helper()

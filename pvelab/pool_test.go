@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// namesIn collects a field of a list's elements.
+// namesIn collects one field from each element of a list.
 func namesIn(data any, field string) []string {
 	list, _ := data.([]any)
 	var out []string
@@ -25,7 +25,7 @@ func sameSet(got []string, want ...string) bool {
 	return slices.Equal(got, want)
 }
 
-// apiStep is one call and the text of its error, "" where it succeeds.
+// apiStep is one call and its expected error text, or "" for success.
 type apiStep struct {
 	method, path, query, wrong string
 }

@@ -33,7 +33,7 @@ func TestDriveConsistency(t *testing.T) {
 		{"scsi0", "local:1,mbps_rd=10,mbps_rd_max=20", true},
 		{"scsi0", "local:1,mbps_rd_max=20", false},
 		{"scsi0", "local:1,mbps=10,mbps_rd=5", false},
-		{"scsi0", "local:1,mbps=10,mbps_rd=0,mbps_rd_max=0", true}, // 0 is no limit.
+		{"scsi0", "local:1,mbps=10,mbps_rd=0,mbps_rd_max=0", true}, // 0 means unlimited.
 		{"ide2", "local:iso/x.iso,media=cdrom", true},
 		{"virtio0", "local:iso/x.iso,media=cdrom", false},
 		{"ide2", "local:iso/x.iso,media=cdrom,format=raw", false},
@@ -125,7 +125,7 @@ func TestPendingListTellsForce(t *testing.T) {
 	}
 }
 
-// TestHeldMedia: the change fails and waits for the next start all the same.
+// The media change fails, but still stays pending until the next start.
 func TestHeldMedia(t *testing.T) {
 	t.Parallel()
 	l, c := vmLab(t, Options{})

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// grant gives a token rights on a path, with a role of its own.
+// grant gives a token privileges on a path, through a dedicated role.
 func grant(l *Lab, token, path, privs string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -64,7 +64,7 @@ func TestOptionsNeedTheirPrivilege(t *testing.T) {
 	l, root := vmLab(t, Options{})
 	root.create("vmid=100", "memory=64", "scsi0=local:1", "ide2=none,media=cdrom")
 	addToken(l, "u@pve", "tok", "secret", true)
-	// One privilege opens the method; each option asks for its own.
+	// One privilege is enough to call the method, but each option requires its own.
 	grant(l, "u@pve!tok", "/vms/100", "VM.Config.HWType")
 	c := newClient(t, l, "PVEAPIToken=u@pve!tok=secret")
 	for option, priv := range map[string]string{
@@ -111,8 +111,8 @@ func TestWhatOnlyRootMaySet(t *testing.T) {
 	}
 }
 
-// TestTagsOfNewVM: PVE 9.2 asks for the right to tags in the task, on the VM alone, which is
-// in no pool yet.
+// PVE 9.2 checks the privilege for tags inside the task and only on the VM, which is not in a pool
+// yet.
 func TestTagsOfNewVM(t *testing.T) {
 	t.Parallel()
 	for version, want := range map[string]string{

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// task makes a call that begins a task and returns its exit status.
+// task sends a call that starts a task and returns the task's exit status.
 func (c *client) task(method, path string, pairs ...string) string {
 	c.t.Helper()
 	a := c.call(method, path, form(pairs...))
@@ -100,7 +100,7 @@ func TestPauseAndResume(t *testing.T) {
 	}
 }
 
-// The task of a reboot ends when the VM is down; its start is a task of root's own.
+// The reboot task ends when the VM is down. The start is a separate task, owned by root.
 func TestReboot(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct{ change, exit string }{
@@ -211,7 +211,7 @@ func TestAgent(t *testing.T) {
 	reset("10.0.0.6/24")
 }
 
-// addresses are the guest's, by the NIC's hardware address.
+// addresses returns the guest's addresses by MAC address.
 func (c *client) addresses(vmid string) map[string][]string {
 	c.t.Helper()
 	data, _ := c.must("GET", "/nodes/pve1/qemu/"+vmid+"/agent/network-get-interfaces").(map[string]any)
@@ -256,7 +256,7 @@ func TestCloudInitDriveFollowsChanges(t *testing.T) {
 	}
 }
 
-// imageChanges lists the options whose values the image does not have.
+// imageChanges lists the options whose values are not yet in the cloud-init image.
 func (c *client) imageChanges(vmid string) []string {
 	c.t.Helper()
 	list, _ := c.must("GET", "/nodes/pve1/qemu/"+vmid+"/cloudinit").([]any)
@@ -283,7 +283,7 @@ func TestShutdownHoldsTheLockFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	upid, _ := c.call("POST", "/nodes/pve1/qemu/100/status/shutdown", form("timeout=60")).data.(string)
-	// Once it waits it has the lock.
+	// Once the task is held, it has the lock.
 	if err := l.Faults().Reached(t.Context(), held); err != nil {
 		t.Fatal(err)
 	}

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// vmLab is a lab with a directory storage, a shared one, and one of ISOs, and
-// its root.
+// vmLab returns a lab with a directory storage, a shared storage and an ISO storage, and a root
+// client for it.
 func vmLab(t *testing.T, o Options) (*Lab, *client) {
 	t.Helper()
 	l := startLab(t, o)
@@ -23,7 +23,7 @@ func vmLab(t *testing.T, o Options) (*Lab, *client) {
 	return l, rootClient(t, l)
 }
 
-// form makes url.Values of "key=value" pairs.
+// form builds url.Values from "key=value" pairs.
 func form(pairs ...string) url.Values {
 	v := url.Values{}
 	for _, pair := range pairs {
@@ -33,7 +33,7 @@ func form(pairs ...string) url.Values {
 	return v
 }
 
-// must makes a call that succeeds; the task that it begins ends with "OK".
+// must sends a call that must succeed. Any task that it starts must end with "OK".
 func (c *client) must(method, path string, pairs ...string) any {
 	c.t.Helper()
 	a := c.call(method, path, form(pairs...))
@@ -64,7 +64,7 @@ func (c *client) exit(upid string) string {
 	return ""
 }
 
-// fails makes a call and returns status and reason.
+// fails sends a call and returns its status and reason phrase.
 func (c *client) fails(method, path string, pairs ...string) (int, string) {
 	c.t.Helper()
 	a := c.call(method, path, form(pairs...))
@@ -80,7 +80,7 @@ func (c *client) config(vmid string, pairs ...string) map[string]any {
 	return conf
 }
 
-// waiting lists the options that wait for the VM's next start.
+// waiting lists the options that are pending until the VM's next start.
 func (c *client) waiting(vmid string) []string {
 	c.t.Helper()
 	list, _ := c.must("GET", "/nodes/pve1/qemu/"+vmid+"/pending").([]any)
@@ -104,7 +104,7 @@ func (c *client) start(vmid string) {
 	c.must("POST", "/nodes/pve1/qemu/"+vmid+"/status/start")
 }
 
-// wantWaiting wants one key alone to wait for a VM's next start.
+// wantWaiting checks that key is the VM's only pending option.
 func (c *client) wantWaiting(vmid, key string) {
 	c.t.Helper()
 	if got := c.waiting(vmid); !slices.Equal(got, []string{key}) {
@@ -112,7 +112,7 @@ func (c *client) wantWaiting(vmid, key string) {
 	}
 }
 
-// heldClone begins a clone of the template, and holds it in its middle.
+// heldClone starts a clone of the template and holds it halfway.
 func (c *client) heldClone(l *Lab, pairs ...string) (upid string, hold int) {
 	c.t.Helper()
 	hold, err := l.Faults().AddTask(TaskFault{Type: "qmclone", Hold: true})
@@ -270,8 +270,7 @@ func TestLockedVM(t *testing.T) {
 	}
 }
 
-// template makes VM 9000 a template with a cloud-init drive, which is cloned
-// first, and a disk.
+// template creates template 9000 with a disk and a cloud-init drive, which is cloned first.
 func (c *client) template(pairs ...string) {
 	c.t.Helper()
 	c.create(append([]string{
@@ -418,7 +417,7 @@ func TestLockFileIsWaitedFor(t *testing.T) {
 	}
 }
 
-// TestWeightsAreClamped: the second version of control groups has no more.
+// CPU weights are clamped to the maximum of cgroup v2.
 func TestWeightsAreClamped(t *testing.T) {
 	t.Parallel()
 	for _, version := range []string{"9.2", "8.4"} {

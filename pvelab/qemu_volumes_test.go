@@ -223,7 +223,8 @@ func TestMigrate(t *testing.T) {
 	}
 }
 
-// TestMigrateRefuses: what binds a VM to its node, before the task and in it.
+// TestMigrateRefuses covers the settings that tie a VM to its node, checked both before and during
+// the task.
 func TestMigrateRefuses(t *testing.T) {
 	t.Parallel()
 	l, c := vmLab(t, Options{})
@@ -250,7 +251,7 @@ func TestMigrateRefuses(t *testing.T) {
 		t.Errorf("with an image of its node the migration ends with %q", exit)
 	}
 	c.must("PUT", "/nodes/pve1/qemu/100/config", "ide3=none,media=cdrom")
-	c.must("POST", "/nodes/pve1/qemu/100/migrate", "target=pve2") // A mapped device stays behind.
+	c.must("POST", "/nodes/pve1/qemu/100/migrate", "target=pve2") // A mapped device is not migrated.
 }
 
 func TestSnapshots(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// What the recorder's node had before the topics about texts.
+// The state of the recorded node before the topics on text fields.
 func init() {
 	merge("v3", map[int][]step{1: {
 		bootstrappedNode,
@@ -17,7 +17,7 @@ func init() {
 		deviation{"", "v3", []int{250, 251}, "pvedaemon dies while it names a user outside Latin-1 in its error; the lab returns that error"})
 }
 
-// bootstrappedNode has the user, the pool and the ACL that the bootstrap script creates.
+// bootstrappedNode adds the user, pool and ACL that the bootstrap script creates.
 func bootstrappedNode(r *replay) {
 	asRoot("POST", "/pools", url.Values{"poolid": {"terraform"}, "comment": {"Guests and reserved guest ids of Terraform (terraform-bootstrap)"}}.Encode())(r)
 	r.lab.locked(func() {

@@ -2,7 +2,7 @@ package pvelab
 
 import "strings"
 
-// The recorder's unrecorded steps in the topics about networks, SDN, mappings and storages.
+// Unrecorded steps of the topics on networks, SDN, mappings and storages.
 func init() {
 	floors["9.2"] += 616
 	floors["8.4"] += 631
@@ -17,7 +17,7 @@ func init() {
 		104: {asRoot("DELETE", "/storage/v7p", ""), bindEncryptionKey},
 		110: {recordersAccounts},
 	})
-	// PVE writes lists in hash order, so that equal configurations have different digests.
+	// PVE writes lists in hash order, so equal configurations can have different digests.
 	tolerances = append(tolerances, tolerate(sameType, `^GET /storage/(vas|v7d)$`, `data\.digest`), tolerate(sameType, `^GET /storage$`, `data\[vas\]\.digest`))
 	deviations = append(deviations,
 		deviation{"", "v7", []int{103}, "the recorder's node lacked the program that generates keys"},
@@ -26,7 +26,7 @@ func init() {
 	)
 }
 
-// recordersNetwork gives the node the recorder's two bridges, and no Open vSwitch.
+// recordersNetwork gives the node the recorded node's two bridges, and no Open vSwitch.
 func recordersNetwork(r *replay) {
 	r.lab.locked(func() {
 		n := r.lab.nodes["pve1"]
@@ -37,7 +37,7 @@ func recordersNetwork(r *replay) {
 	})
 }
 
-// editInterfaces changes /etc/network/interfaces as an editor does.
+// editInterfaces simulates a manual edit of /etc/network/interfaces.
 func editInterfaces(edit func(*interfaces)) step {
 	return func(r *replay) { r.lab.locked(func() { edit(&r.lab.nodes["pve1"].network) }) }
 }
@@ -47,7 +47,8 @@ func addCards(i *interfaces) {
 	i.set("eth2", iface{"type": "eth"})
 }
 
-// bindEncryptionKey puts a key with the recorded fingerprint where the recording hides its own.
+// bindEncryptionKey replaces the recording's redacted key with one that has the recorded
+// fingerprint.
 func bindEncryptionKey(r *replay) {
 	key := `{"data":"AAAA","fingerprint":"` + strings.Repeat("ab:", 31) + `ab"}`
 	e := r.topic.exchanges[103]
@@ -55,7 +56,7 @@ func bindEncryptionKey(r *replay) {
 	e.Body = map[string]any{"data": map[string]any{"storage": "v7p", "type": "pbs", "config": map[string]any{"encryption-key": key}}}
 }
 
-// recordersAccounts gives the lab the users and tokens that the recorder's node had.
+// recordersAccounts adds the users and tokens of the recorded node.
 func recordersAccounts(r *replay) {
 	asRoot("DELETE", "/access/users/labuser@pve", "")(r)
 	asRoot("POST", "/access/users", "userid=terraform@pve&email=&comment=Terraform provider (terraform-bootstrap)")(r)

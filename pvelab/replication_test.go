@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// replicated is a lab with VM 100 on pve1, whose disk is copied to pve2.
+// replicated returns a lab with VM 100 on pve1, whose disk is replicated to pve2.
 func replicated(t *testing.T, version string) (*Lab, *client) {
 	t.Helper()
 	l, c := vmLab(t, Options{Version: version, Speed: 3000})
@@ -50,8 +50,7 @@ func TestReplicationRuns(t *testing.T) {
 	}
 }
 
-// TestReplicationWithoutTarget holds that a job whose target is gone fails, and is
-// not tried again before the target is back.
+// A job whose target is offline fails, and is not retried until the target is back.
 func TestReplicationWithoutTarget(t *testing.T) {
 	t.Parallel()
 	l, c := replicated(t, "9.2")

@@ -7,8 +7,7 @@ import (
 	"strings"
 )
 
-// sdnState is what was applied last of the SDN's configuration: a copy of each file,
-// by its name.
+// sdnState is the last applied SDN configuration: a copy of each file, by name.
 type sdnState struct {
 	sdn struct {
 		running map[string]*objectFile
@@ -42,7 +41,7 @@ func sdnIndex(c *call) (any, error) {
 	return subdirs("id", c.lab.index(words("vnets zones controllers ipams dns fabrics"), sdnFabrics, "fabrics")...), nil
 }
 
-// sdnKind is what the four kinds have in common.
+// sdnKind returns the settings that all kinds of SDN object share.
 func sdnKind(name, key, file string) *objectKind {
 	return &objectKind{
 		list: sdnPath + "/" + name, key: key, file: file, withDigest: true, named: true,
@@ -60,7 +59,7 @@ func sdnKind(name, key, file string) *objectKind {
 
 var sdnPrivileges = words("SDN.Audit SDN.Allocate")
 
-// anyZone are the properties of every type of zone.
+// anyZone lists the properties common to all zone types.
 const anyZone = "nodes mtu dns reversedns dnszone ipam "
 
 func (l *Lab) sdnZones() *objectKind {
@@ -104,7 +103,7 @@ func (l *Lab) sdnControllers() *objectKind {
 	return k
 }
 
-// checkController refuses a second EVPN controller.
+// checkController rejects a second EVPN controller.
 func checkController(c *call, id string, conf params) error {
 	for other, each := range c.lab.objectFile(controllersFile).byID {
 		if other != id && conf["type"] == "evpn" && each["type"] == "evpn" {
@@ -114,7 +113,7 @@ func checkController(c *call, id string, conf params) error {
 	return nil
 }
 
-// sdnDNS are the DNS servers that zones name. The lab reaches none of them.
+// sdnDNS describes the DNS servers that zones refer to. The lab never contacts them.
 func sdnDNS() *objectKind {
 	k := sdnKind("dns", "dns", dnsFile)
 	k.types = map[string]properties{"powerdns": {required: words("url key"), optional: words("ttl reversemaskv6 fingerprint")}}
@@ -123,7 +122,7 @@ func sdnDNS() *objectKind {
 	return k
 }
 
-// sdnUse refuses to delete what an object in a file names.
+// sdnUse rejects the deletion of an object that another object in file refers to.
 func (c *call) sdnUse(file, key, id, text, module string, at perlLine) error {
 	f := c.lab.objectFile(file)
 	for _, other := range f.order {
@@ -134,8 +133,8 @@ func (c *call) sdnUse(file, key, id, text, module string, at perlLine) error {
 	return nil
 }
 
-// checkZoneServices refuses another IPAM for a zone with subnets, and DNS settings without
-// their server. It is the call that has to name the server, whatever the zone has.
+// checkZoneServices rejects changing the IPAM of a zone with subnets, and DNS settings without a
+// server. The call itself must name the server, even if the zone already has one.
 func checkZoneServices(c *call, id string, conf params) error {
 	if old := c.lab.objectFile(zonesFile).byID[id]; old != nil && old.str("ipam") != conf.str("ipam") {
 		if slices.ContainsFunc(c.lab.objectFile(subnetsFile).order, func(subnet string) bool { return strings.HasPrefix(subnet, id+"-") }) {
@@ -184,8 +183,8 @@ func checkZone(c *call, id string, conf params) error {
 	return nil
 }
 
-// sdnFile is what a GET looks at: the configuration, what runs of it, or both with what
-// waits.
+// sdnFile returns the view that a GET reads: the configuration, the running configuration, or the
+// latter with its pending changes.
 func (c *call) sdnFile(name string) *objectFile {
 	running := c.lab.runningSDN(name)
 	switch {
@@ -205,7 +204,7 @@ func (l *Lab) runningSDN(name string) *objectFile {
 	return &objectFile{}
 }
 
-// pendingSDN shows what runs, and beside each object what is to become of it.
+// pendingSDN returns the running objects, each with its pending changes.
 func pendingSDN(running, configured *objectFile) *objectFile {
 	out := &objectFile{byID: map[string]params{}}
 	for _, id := range running.order {
@@ -247,8 +246,8 @@ func pendingObject(running, configured params) params {
 	return out
 }
 
-// sdnApply makes the configuration what runs, and reloads the network of every node. A
-// node that fails is told of in the log only.
+// sdnApply applies the configuration and reloads the network on every node. A failure on a node
+// appears only in the task log.
 func sdnApply(c *call) (any, error) {
 	l := c.lab
 	l.sdn.version++

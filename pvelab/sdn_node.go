@@ -10,12 +10,12 @@ func (l *Lab) routeNodeSDN() {
 	l.handle("GET", zones+"/{zone}/content", nodeVnets)
 }
 
-// runsOn reports whether a zone is for a node.
+// runsOn reports whether a zone applies to a node.
 func runsOn(zone params, node string) bool {
 	return zone != nil && (!zone.has("nodes") || slices.Contains(zone.list("nodes"), node))
 }
 
-// vnetsOn are the applied vnets of a node, by name.
+// vnetsOn returns the applied vnets of a node, by name.
 func (l *Lab) vnetsOn(node string) map[string]params {
 	out := map[string]params{}
 	for id, vnet := range l.runningSDN(vnetsFile).byID {
@@ -26,8 +26,8 @@ func (l *Lab) vnetsOn(node string) map[string]params {
 	return out
 }
 
-// zoneOf is the zone of a bridge that guests are plugged into: a vnet's, or that of a
-// node's own bridges.
+// zoneOf returns the zone of a guest bridge: the vnet's zone, or the zone of a node's local
+// bridges.
 func (l *Lab) zoneOf(bridge string) string {
 	if vnet := l.runningSDN(vnetsFile).byID[bridge]; vnet != nil {
 		return vnet.str("zone")
@@ -35,7 +35,7 @@ func (l *Lab) zoneOf(bridge string) string {
 	return "localnetwork"
 }
 
-// vnetInterfaces are a node's vnets as its list of interfaces shows them.
+// vnetInterfaces returns a node's vnets as they appear in its interface list.
 func (c *call) vnetInterfaces() []map[string]any {
 	out := []map[string]any{}
 	vnets := c.lab.vnetsOn(c.node)
@@ -52,8 +52,8 @@ func (c *call) vnetInterfaces() []map[string]any {
 	return out
 }
 
-// sdnStatus is whether a node has reloaded its network since the last change was applied,
-// and what it says otherwise.
+// sdnStatus reports whether a node has reloaded its network since the last apply and, if not, PVE's
+// message.
 func (n *node) sdnStatus() (status string, message any) {
 	switch {
 	case n.sdnVersion == 0:

@@ -34,7 +34,7 @@ func sdnVnets() *objectKind {
 	return k
 }
 
-// mayUseVnet refuses a vnet that is not there, or not the caller's.
+// mayUseVnet fails if the vnet does not exist or the caller lacks privileges on it.
 func (c *call) mayUseVnet() error {
 	id := c.params.str("vnet")
 	vnet := c.lab.objectFile(vnetsFile).byID[id]
@@ -53,8 +53,8 @@ func (c *call) hasSubnets(vnet string) bool {
 	return slices.ContainsFunc(subnets.order, func(subnet string) bool { return subnets.byID[subnet]["vnet"] == vnet })
 }
 
-// checkVnet refuses what the zone or the subnets of a vnet do not go with. An alias with
-// letters outside ASCII is accepted, and dropped when the file is read again.
+// checkVnet rejects settings that conflict with the vnet's zone or subnets. An alias with non-ASCII
+// characters is accepted, but dropped when the file is read again.
 func checkVnet(c *call, id string, conf params) error {
 	if old := c.lab.objectFile(vnetsFile).byID[id]; c.hasSubnets(id) && old.str("zone") != conf.str("zone") {
 		return badParams(map[string]string{"zone": "can't change zone if subnets exist"})
@@ -74,7 +74,7 @@ func checkVnet(c *call, id string, conf params) error {
 	return nil
 }
 
-// checkVnetTag is what the zone's type demands of a vnet's tag.
+// checkVnetTag validates a vnet's tag against the zone's type.
 func checkVnetTag(c *call, id string, conf params) error {
 	zone := c.lab.objectFile(zonesFile).byID[conf.str("zone")]
 	if zone == nil {
@@ -104,8 +104,8 @@ func checkVnetTag(c *call, id string, conf params) error {
 	return badParams(map[string]string{"tag": text})
 }
 
-// vnetOfTag is another vnet with the same tag: in the same zone, or anywhere where tags
-// are VXLAN's.
+// vnetOfTag returns another vnet with the same tag: in the same zone or, for VXLAN tags, in any
+// VXLAN or EVPN zone.
 func (c *call) vnetOfTag(id, tag, kind, zone string) string {
 	vnets, zones := c.lab.objectFile(vnetsFile), c.lab.objectFile(zonesFile)
 	global := func(kind string) bool { return kind == "vxlan" || kind == "evpn" }
@@ -152,7 +152,7 @@ func checkSubnet(c *call, id string, conf params) error {
 	return checkDHCPRanges(prefix, conf)
 }
 
-// checkDHCPRanges refuses ranges that run backwards, leave the subnet or overlap.
+// checkDHCPRanges rejects ranges that are reversed, extend beyond the subnet or overlap.
 func checkDHCPRanges(subnet netip.Prefix, conf params) error {
 	var earlier [][2]netip.Addr
 	ranges, _ := conf["dhcp-range"].([]string)
@@ -178,7 +178,8 @@ func checkDHCPRanges(subnet netip.Prefix, conf params) error {
 	return nil
 }
 
-// showSubnet adds what follows from the id. Ranges are objects, but for those that wait.
+// showSubnet adds the fields derived from the ID. Ranges are returned as objects, except pending
+// ones.
 func showSubnet(c *call, id string, shown map[string]any) {
 	cidr := formats.SubnetCIDR(id)
 	network, mask, _ := strings.Cut(cidr, "/")

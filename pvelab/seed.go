@@ -5,15 +5,14 @@ import "fmt"
 const (
 	gib = 1 << 30
 
-	// seedPool is the pool that the least-privilege token may make guests in.
+	// seedPool is the pool in which the least-privilege token may create guests.
 	seedPool = "terraform"
 	// templateDisk is the size of a template's boot disk.
 	templateDisk = 3 * gib
 )
 
-// seed furnishes the default lab: storages and a second bridge on every node, an
-// image or two, VM templates, a pool, and tokens with all, just enough and no
-// rights.
+// seed populates the default lab: storages and a second bridge on every node, a few images, VM
+// templates, a pool, and tokens with all, minimal and no privileges.
 func (l *Lab) seed() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -47,8 +46,8 @@ func (l *Lab) seedStorages() {
 	l.addStorage("seeds", "dir", 100*gib, map[string]string{"path": "/var/lib/seeds", "content": "iso"})
 }
 
-// seedFiles puts an installer, a cloud image, two versions of a container template and
-// some snippets, which the API takes from nobody, on local.
+// seedFiles adds to the storage local an installer, a cloud image, two versions of a container
+// template, and some snippets, which cannot be uploaded through the API.
 func (l *Lab) seedFiles() error {
 	local := l.storages["local"]
 	for _, n := range l.opts.Nodes {
@@ -83,8 +82,8 @@ type seedTemplate struct {
 	boot string
 }
 
-// seedTemplates makes 9000, which all nodes can clone since its disks are shared,
-// and 9001 with its disks on the first node alone.
+// seedTemplates creates template 9000, which all nodes can clone because its disks are shared, and
+// 9001, whose disks are only on the first node.
 func (l *Lab) seedTemplates() error {
 	for _, t := range []seedTemplate{
 		{vmid: 9000, name: "debian-13", storage: "shared-nfs", boot: "scsi0"},
@@ -130,8 +129,8 @@ func (l *Lab) seedTemplate(t seedTemplate) error {
 	return nil
 }
 
-// cloudInitFormat is the format of a cloud-init drive: PVE prefers qcow2 where
-// the storage has it.
+// cloudInitFormat returns the format of a cloud-init drive. PVE prefers qcow2 if the storage
+// supports it.
 func (s *storage) cloudInitFormat() string {
 	if s.path == "" && !s.chained() {
 		return "raw"
@@ -139,8 +138,8 @@ func (s *storage) cloudInitFormat() string {
 	return "qcow2"
 }
 
-// cloudInitName is how PVE names a cloud-init drive: with the format's ending on
-// a directory.
+// cloudInitName returns PVE's name for a cloud-init drive. On a directory storage, it has the
+// format as its extension.
 func (s *storage) cloudInitName(vmid int) string {
 	name := fmt.Sprintf("vm-%d-cloudinit", vmid)
 	if s.path != "" {
@@ -149,8 +148,8 @@ func (s *storage) cloudInitName(vmid int) string {
 	return name
 }
 
-// seedTokens makes the tokens of the default lab. The least one holds its rights
-// through the pool, as a careful administrator gives them.
+// seedTokens creates the tokens of the default lab. The "least" token gets its privileges through
+// the pool, as a careful administrator would grant them.
 func (l *Lab) seedTokens() {
 	const owner = "terraform@pve"
 	l.access.users[owner] = &user{id: owner, enabled: true, tokens: map[string]*token{}}
@@ -179,7 +178,7 @@ func (l *Lab) seedToken(name, owner string, privsep bool) {
 	l.secrets[name] = tokenSecret{id: owner + "!" + name, secret: secret}
 }
 
-// leastRoles are the roles that the least-privilege token needs.
+// leastRoles returns the roles that the least-privilege token needs.
 func (l *Lab) leastRoles() map[string][]string {
 	agent := split("VM.Monitor")
 	if l.has(agentPrivileges) {

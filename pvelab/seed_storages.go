@@ -17,8 +17,8 @@ var diskStorages = map[string]struct {
 	typeRBD:  {"ceph", map[string]string{"pool": "rbd"}},
 }
 
-// DiskStorage returns the id of a storage of a type for the disks of VMs and the volumes
-// of containers, on all nodes, and adds it where the lab lacks it:
+// DiskStorage returns the ID of a storage of the given type that accepts VM disks and container
+// volumes on all nodes. It adds the storage if the lab does not have it yet:
 //
 //	dir      local-dir
 //	lvm      local-thick
@@ -26,7 +26,7 @@ var diskStorages = map[string]struct {
 //	zfspool  local-zfs
 //	rbd      ceph (shared)
 //
-// It panics on another type.
+// It panics on any other type.
 func (l *Lab) DiskStorage(storageType string) string {
 	wanted, known := diskStorages[storageType]
 	if !known {

@@ -26,7 +26,7 @@ func tokenClient(t *testing.T, l *Lab, name string) *client {
 	return newClient(t, l, "PVEAPIToken="+id+"="+secret)
 }
 
-// do makes a call that must succeed and waits for its task.
+// do sends a call that must succeed and waits for its task.
 func do(t *testing.T, c *client, method, path, form string) any {
 	t.Helper()
 	values, err := url.ParseQuery(form)
@@ -45,8 +45,8 @@ func do(t *testing.T, c *client, method, path, form string) any {
 	return a.data
 }
 
-// TestLeastTokenCanDoTheJob takes a VM through its life with the rights of one
-// pool, in both versions.
+// TestLeastTokenCanDoTheJob runs a VM's whole life cycle with privileges on one pool, on both
+// versions.
 func TestLeastTokenCanDoTheJob(t *testing.T) {
 	t.Parallel()
 	for _, version := range []string{"9.2", "8.4"} {

@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// keepAlive is how many requests pveproxy answers on one connection.
+	// keepAlive is how many requests pveproxy serves on one connection.
 	keepAlive = 100
-	// idleTimeout is how long pveproxy keeps a silent connection.
+	// idleTimeout is how long pveproxy keeps an idle connection open.
 	idleTimeout = 5 * time.Second
 )
 
@@ -38,7 +38,7 @@ type endpoint struct {
 
 	mu    sync.Mutex
 	conns map[net.Conn]struct{}
-	// restarting is set while the node's daemons are away, frozen while they hang.
+	// restarting is set while the node's daemons are down, and frozen while they hang.
 	restarting bool
 	frozen     *holding
 }
@@ -145,7 +145,7 @@ func (e *endpoint) accept() {
 	}
 }
 
-// responds reports whether a node answers its own API.
+// responds reports whether a node's own API endpoint is up.
 func (l *Lab) responds(node string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -162,7 +162,7 @@ func (e *endpoint) track(c net.Conn, open bool) {
 	delete(e.conns, c)
 }
 
-// dropAll cuts every connection of the node.
+// dropAll aborts all of the node's connections.
 func (e *endpoint) dropAll() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -171,7 +171,7 @@ func (e *endpoint) dropAll() {
 	}
 }
 
-// abort closes a connection without a farewell, as a node does that loses power.
+// abort resets a connection without a graceful close, as if the node had lost power.
 func abort(c net.Conn) {
 	if counted, ok := c.(*countedConn); ok {
 		c = counted.Conn

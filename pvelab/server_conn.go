@@ -14,45 +14,45 @@ import (
 	"time"
 )
 
-// response is what goes back to the client. PVE writes its own reason phrases,
-// which net/http cannot, so the lab writes its responses itself.
+// response is an HTTP response. PVE sends custom reason phrases, which net/http does not support,
+// so the lab writes responses itself.
 type response struct {
 	status int
 	reason string
-	// contentType is empty for what PVE's HTTP server answers by itself.
+	// contentType is empty for responses that PVE's HTTP server generates itself.
 	contentType string
 	body        []byte
-	// delay is waited before the answer, in PVE's time.
+	// delay is the simulated time to wait before responding.
 	delay time.Duration
-	// protected answers come from pvedaemon, whose "Connection: close" pveproxy
-	// passes on beside its own Keep-Alive.
+	// protected responses come from pvedaemon. pveproxy forwards its "Connection: close" in
+	// addition to its own Keep-Alive.
 	protected bool
-	// final answers end the connection, whatever their status.
+	// final responses close the connection, whatever their status.
 	final bool
-	// fate is a fault's doing.
+	// fate is set by an injected fault.
 	fate fate
 }
 
-// fate tells what becomes of an answer.
+// fate determines whether a response is delivered.
 type fate int
 
 const (
 	fateSend fate = iota
-	fateDrop      // the connection is cut before the answer.
-	fateCut       // the connection is cut in the middle of the body.
+	fateDrop      // the connection is aborted before the response.
+	fateCut       // the connection is aborted in the middle of the body.
 )
 
-// bare is an answer without a body.
+// bare returns a response without a body.
 func bare(status int, reason string) *response {
 	return &response{status: status, reason: reason}
 }
 
-// spoken is an answer whose body repeats the reason.
+// spoken returns a response whose body repeats the reason phrase.
 func spoken(status int, reason string) *response {
 	return &response{status: status, reason: reason, body: []byte(reason)}
 }
 
-// serve answers the requests of one connection.
+// serve handles the requests of one connection.
 func (e *endpoint) serve(raw net.Conn) {
 	defer func() { _ = raw.Close() }()
 	if !e.thawed() {
@@ -76,11 +76,11 @@ func (e *endpoint) serve(raw net.Conn) {
 	}
 }
 
-// lingerTime is how long a client may take to read the last answer.
+// lingerTime is how long a client may take to read the last response.
 const lingerTime = time.Second
 
-// linger ends a connection after the last answer and reads what the client still
-// sends, lest the kernel throw the answer away with it.
+// linger closes a connection after the last response. It first drains what the client is still
+// sending, so that the kernel does not discard the response along with it.
 func linger(c *tls.Conn, in io.Reader) {
 	_ = c.CloseWrite()
 	_ = c.SetReadDeadline(time.Now().Add(lingerTime))
@@ -88,8 +88,7 @@ func linger(c *tls.Conn, in io.Reader) {
 	_ = c.Close()
 }
 
-// exchange reads one request and answers it; it reports whether the connection
-// stays.
+// exchange reads one request and responds. It reports whether the connection stays open.
 func (e *endpoint) exchange(raw, c net.Conn, in *bufio.Reader, keep bool) bool {
 	req, err := http.ReadRequest(in)
 	if err != nil {
@@ -123,11 +122,11 @@ func (e *endpoint) exchange(raw, c net.Conn, in *bufio.Reader, keep bool) bool {
 	return keep && !resp.protected
 }
 
-// compressFrom is the size above which pveproxy compresses.
+// compressFrom is the body size above which pveproxy compresses.
 const compressFrom = 1024
 
-// write sends an answer as pveproxy does; keep and squeeze tell whether the
-// connection stays and whether the client takes gzip.
+// write sends a response as pveproxy does. keep is whether the connection stays open, and squeeze
+// whether the client accepts gzip.
 func (e *endpoint) write(c net.Conn, r *response, proto string, keep, squeeze bool) error {
 	body := r.body
 	encoding := ""

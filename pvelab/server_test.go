@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// serving starts a lab, which ends with the test.
+// serving starts a lab and closes it when the test ends.
 func serving(t *testing.T, l *Lab) *Lab {
 	t.Helper()
 	if err := l.Start(); err != nil {
@@ -28,7 +28,7 @@ func serving(t *testing.T, l *Lab) *Lab {
 	return l
 }
 
-// startLab starts a lab without furniture, with root's token "root@pam!t".
+// startLab starts an empty lab with a token for root.
 func startLab(t *testing.T, o Options) *Lab {
 	t.Helper()
 	if o.Speed == 0 {
@@ -63,7 +63,7 @@ func roots(t *testing.T, l *Lab) *tls.Config {
 	return &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}
 }
 
-// answer is what a client sees.
+// answer is a response as a client sees it.
 type answer struct {
 	status  int
 	reason  string
@@ -76,7 +76,7 @@ type answer struct {
 	total   int
 }
 
-// client asks a lab as one token.
+// client sends requests to a lab with one token.
 type client struct {
 	t    *testing.T
 	base string
@@ -256,8 +256,8 @@ func TestTicketsExpire(t *testing.T) {
 	}
 }
 
-// steadyClient keeps its connection until the lab ends it. Go's own transport also gives one
-// up when its writer is 50 ms late, as on a busy machine.
+// steadyClient returns a client that keeps its connection until the lab closes it. Go's own
+// transport also drops a connection if its writer is 50 ms late, which happens on a busy machine.
 func steadyClient(t *testing.T, l *Lab) *client {
 	t.Helper()
 	c := rootClient(t, l)

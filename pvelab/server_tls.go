@@ -17,11 +17,11 @@ import (
 	"time"
 )
 
-// certificateLife is how long the lab's certificates are valid, which begin an
-// hour before the lab.
+// certificateLife is how long the lab's certificates are valid, starting one hour before they are
+// created.
 const certificateLife = 2 * 365 * 24 * time.Hour
 
-// authority signs the nodes' certificates, as every PVE cluster has its own.
+// authority signs the nodes' certificates. Every PVE cluster has its own CA.
 type authority struct {
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
@@ -83,7 +83,7 @@ func (a *authority) issue(node, host string, serial int64) (tls.Certificate, err
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, nil
 }
 
-// sign makes a certificate of the authority's for domains, and its key, both as PEM.
+// sign returns a certificate for domains, signed by the authority, and its key, both as PEM.
 func (a *authority) sign(domains []string) (chain, key string, err error) {
 	secret, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -105,7 +105,7 @@ func (a *authority) sign(domains []string) (chain, key string, err error) {
 	return block("CERTIFICATE", der), block("PRIVATE KEY", raw), nil
 }
 
-// fingerprintOf writes a certificate's SHA-256 as PVE does.
+// fingerprintOf formats a certificate's SHA-256 as PVE does.
 func fingerprintOf(der []byte) string {
 	sum := sha256.Sum256(der)
 	pairs := make([]string, len(sum))

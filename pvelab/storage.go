@@ -9,17 +9,16 @@ import (
 	"strings"
 )
 
-// storageState is what the storage endpoints keep in the lab: storage.cfg and
-// the volumes.
+// storageState is the state behind the storage endpoints: storage.cfg and the volumes.
 type storageState struct {
 	storages map[string]*storage
-	// remote stands for the network that nodes load files from.
+	// remote simulates the network that nodes download files from.
 	remote remote
-	// appliances are PVE's list of container templates.
+	// appliances is PVE's list of container templates.
 	appliances []appliance
-	// lastStorages are the latest by id, deleted ones too.
+	// lastStorages holds the most recent storage for each ID, including deleted ones.
 	lastStorages map[string]*storage
-	// firstKeys come first where PVE goes through a guest's options in the order of a hash.
+	// firstKeys are processed first wherever PVE iterates over a guest's options in hash order.
 	firstKeys []string
 	// synchronous is set while a call works on volumes without a task.
 	synchronous bool
@@ -29,33 +28,32 @@ type storageState struct {
 type storage struct {
 	lab      *Lab
 	id, kind string
-	// config holds the properties as in storage.cfg; the fields below follow
-	// from it.
+	// config holds the properties as in storage.cfg. The fields below are derived from it.
 	config   map[string]string
 	path     string
 	shared   bool
 	disabled bool
 	nodes    []string
 	contents []string
-	// volumes are by node and volume id; a shared storage has one node, "".
+	// volumes is keyed by node and volume ID. A shared storage has a single node, "".
 	volumes map[string]map[string]*volume
-	// total and base are bytes per node: the size, and what is used by others.
+	// total is the capacity and base the space used by other data, in bytes per node.
 	total, base int64
-	// former is a deleted storage of this id, whose volumes are still where they were.
+	// former is a deleted storage with the same ID, whose volumes still exist.
 	former *storage
-	// slow and timeouts are those of [Faults.SlowPool].
+	// slow and timeouts implement [Faults.SlowPool].
 	slow     bool
 	timeouts int
 }
 
-// baseUsed is what a new storage reports as used before it holds a volume.
+// baseUsed is the usage that a new storage reports before it has any volume.
 const baseUsed = 19314819072
 
 func (l *Lab) initStorage() {
 	l.storages, l.lastStorages, l.remote = map[string]*storage{}, map[string]*storage{}, fetch
 }
 
-// addStorage puts a storage into the configuration without checks.
+// addStorage adds a storage to the configuration without validation.
 func (l *Lab) addStorage(id, kind string, total int64, config map[string]string) *storage {
 	s := &storage{
 		lab: l, id: id, kind: kind, config: config,
@@ -83,7 +81,7 @@ func (s *storage) refresh() {
 	s.findVolumes()
 }
 
-// findVolumes takes over the volumes of a deleted storage that was in the same place.
+// findVolumes takes over the volumes of a deleted storage with the same location.
 func (s *storage) findVolumes() {
 	differs := func(key string) bool { return s.config[key] != s.former.config[key] }
 	if s.former == nil || s.former.kind != s.kind || slices.ContainsFunc(words("path vgname pool server datastore"), differs) {
@@ -97,7 +95,7 @@ func (s *storage) findVolumes() {
 	}
 }
 
-// allows reports whether the storage may hold a content such as images or iso.
+// allows reports whether the storage accepts a content type such as images or iso.
 func (s *storage) allows(content string) bool { return slices.Contains(s.contents, content) }
 
 // on reports whether the storage is configured for a node.
@@ -106,7 +104,7 @@ func (s *storage) on(node string) bool { return len(s.nodes) == 0 || slices.Cont
 // enabled reports whether a node may use the storage.
 func (s *storage) enabled(node string) bool { return !s.disabled && s.on(node) }
 
-// resolveFormat is the wanted format where the storage knows it, else its own.
+// resolveFormat returns wanted if the storage supports it, and otherwise the default format.
 func (s *storage) resolveFormat(wanted string) string {
 	if slices.Contains(s.formats(), wanted) {
 		return wanted
@@ -114,7 +112,7 @@ func (s *storage) resolveFormat(wanted string) string {
 	return s.defaultFormat()
 }
 
-// defaultFormat is the format of an image that names none.
+// defaultFormat returns the format of an image that does not specify one.
 func (s *storage) defaultFormat() string {
 	if f := s.config["format"]; f != "" {
 		return f
@@ -125,14 +123,14 @@ func (s *storage) defaultFormat() string {
 	return "raw"
 }
 
-// content is PVE's list of contents, in the order of a Perl hash: none.
+// content returns the content types in random order, like PVE, which keeps them in a Perl hash.
 func (s *storage) content() string {
 	c := slices.Clone(s.contents)
 	rand.Shuffle(len(c), func(i, j int) { c[i], c[j] = c[j], c[i] })
 	return strings.Join(c, ",")
 }
 
-// storageConfig finds a storage whether or not it can be used.
+// storageConfig looks up a storage, whether or not it is usable.
 func (l *Lab) storageConfig(id string) (*storage, error) {
 	s := l.storages[id]
 	if s == nil {
@@ -141,7 +139,7 @@ func (l *Lab) storageConfig(id string) (*storage, error) {
 	return s, nil
 }
 
-// storage finds a storage that a node may use.
+// storage looks up a storage that a node may use.
 func (l *Lab) storage(node, id string) (*storage, error) {
 	s, err := l.storageConfig(id)
 	if err != nil {
@@ -156,8 +154,8 @@ func (l *Lab) storage(node, id string) (*storage, error) {
 	return s, s.activate()
 }
 
-// activate fails where the storage is out of reach: a share says so by itself,
-// of a directory it is the path that is missed.
+// activate fails if the storage is unreachable. A shared storage reports being offline, and a
+// directory a missing path.
 func (s *storage) activate() error {
 	switch {
 	case !s.lab.storageAway(s.id):
@@ -171,7 +169,7 @@ func (s *storage) activate() error {
 	}
 }
 
-// place is the key of a node's volumes.
+// place returns the key of a node's volumes.
 func (s *storage) place(node string) string {
 	if s.shared {
 		return ""
@@ -179,7 +177,7 @@ func (s *storage) place(node string) string {
 	return node
 }
 
-// at returns the volumes on a node by their ids, in a map that may be written to.
+// at returns the volumes on a node by ID. Callers may modify the map.
 func (s *storage) at(node string) map[string]*volume {
 	key := s.place(node)
 	if s.volumes[key] == nil {
@@ -188,7 +186,7 @@ func (s *storage) at(node string) map[string]*volume {
 	return s.volumes[key]
 }
 
-// used is the number of bytes in use on a node.
+// used returns the number of bytes in use on a node.
 func (s *storage) used(node string) int64 {
 	n := s.base
 	for _, v := range s.volumes[s.place(node)] {
@@ -197,7 +195,7 @@ func (s *storage) used(node string) int64 {
 	return min(n, s.total)
 }
 
-// storageDigest is the SHA-1 of storage.cfg.
+// storageDigest returns the SHA-1 of storage.cfg.
 func (l *Lab) storageDigest() string {
 	var b strings.Builder
 	for _, id := range l.storageIDs() {
@@ -214,8 +212,8 @@ func (l *Lab) storageDigest() string {
 
 func (l *Lab) storageIDs() []string { return sortedKeys(l.storages) }
 
-// info is what a node tells of a storage. One that is disabled, foreign or out
-// of reach has no figures.
+// info returns a storage's status on a node. Sizes are zero if the storage is disabled, not
+// configured for the node or unreachable.
 func (s *storage) info(node string) map[string]any {
 	out := map[string]any{
 		"type": s.kind, "content": s.content(), "shared": boolInt(s.shared),
@@ -256,7 +254,7 @@ func (l *Lab) routeStorage() {
 	l.handle("DELETE", "/nodes/{node}/storage/{storage}/content/{volume}", contentDelete)
 }
 
-// seesStorage reports whether lists show a storage to the caller.
+// seesStorage reports whether a storage is visible to the caller in lists.
 func seesStorage(c *call, id string) bool {
 	return c.canAny("/storage/"+id, "Datastore.Audit", "Datastore.AllocateSpace")
 }
@@ -285,7 +283,7 @@ func nodeStorages(c *call) (any, error) {
 	return out, nil
 }
 
-// wanted applies the filters of the list of a node's storages.
+// wanted reports whether the storage matches the filters of a request for a node's storages.
 func (s *storage) wanted(c *call) bool {
 	p := c.params
 	if id := p.str("storage"); id != "" && id != s.id {
@@ -303,8 +301,8 @@ func (s *storage) wanted(c *call) bool {
 	return true
 }
 
-// addFormats tells which image formats the storage takes. 8.4 tells nothing of one that
-// has raw alone, such as LVM or RBD, and does not mind a configured default.
+// addFormats adds the image formats that the storage supports. PVE 8.4 reports none for a raw-only
+// storage, such as LVM or RBD, and ignores a configured default.
 func (s *storage) addFormats(l *Lab, info map[string]any) {
 	valid := map[string]int{}
 	for _, f := range s.formats() {
@@ -337,7 +335,7 @@ func storageIndex(c *call) (any, error) {
 	return subdirs("subdir", names...), nil
 }
 
-// subdirs is an index of PVE's tree of paths.
+// subdirs returns a directory index of the API tree.
 func subdirs(key string, names ...string) []map[string]any {
 	out := make([]map[string]any, len(names))
 	for i, n := range names {

@@ -5,13 +5,12 @@ import (
 	"strings"
 )
 
-// appliance is an entry of the list of container templates that PVE's makers offer, as
-// nodes show it.
+// appliance is an entry in the list of container templates that Proxmox offers, as nodes return it.
 type appliance map[string]any
 
 const applianceSource = "http://download.proxmox.com/images"
 
-// offered are some of them.
+// offered is a subset of that list.
 var offered = []appliance{
 	newAppliance("debian-13", "Debian 13 Trixie (standard)", "debian-13-standard_13.1-2_amd64.tar.zst"),
 	newAppliance("debian-12", "Debian 12 Bookworm (standard)", "debian-12-standard_12.12-1_amd64.tar.zst"),
@@ -19,7 +18,7 @@ var offered = []appliance{
 	newAppliance("alpine", "LXC default image for alpine 3.22 (20250617)", "alpine-3.22-default_20250617_amd64.tar.xz"),
 }
 
-// newAppliance has checksums that nobody can hold against a file: the lab makes that up.
+// newAppliance returns an entry with made-up checksums, which match no real file.
 func newAppliance(os, title, template string) appliance {
 	parts := strings.Split(template, "_")
 	return appliance{

@@ -16,10 +16,10 @@ import (
 
 func words(s string) []string { return strings.Fields(s) }
 
-// secretProperties are kept outside storage.cfg and never shown.
+// secretProperties are stored outside storage.cfg and never returned.
 var secretProperties = words("password keyring")
 
-// asAPI is a storage's configuration as PVE shows it.
+// asAPI returns a storage's configuration as PVE's API does.
 func (s *storage) asAPI() map[string]any {
 	out := map[string]any{"storage": s.id, "type": s.kind, "digest": s.lab.storageDigest(), "content": s.content()}
 	props := s.lab.schema.Methods["POST /storage"].Parameters.Properties
@@ -38,7 +38,7 @@ func (s *storage) asAPI() map[string]any {
 	return out
 }
 
-// asType turns a property's text into the JSON type that PVE shows it as.
+// asType converts a property's text to the JSON type that PVE returns.
 func asType(p *apischema.Property, text string) any {
 	if p == nil || !slices.Contains(words("boolean integer number"), p.Type) {
 		return text
@@ -103,7 +103,7 @@ func storageCreate(c *call) (any, error) {
 	return s.changed(answer), nil
 }
 
-// checkNewStorage refuses what fails when the plugin adds and activates a storage.
+// checkNewStorage returns the errors that occur when the plugin adds and activates a storage.
 func (l *Lab) checkNewStorage(kind string, given params) error {
 	base, _, _ := strings.Cut(given.str("base"), ":")
 	switch {
@@ -119,7 +119,7 @@ func (l *Lab) checkNewStorage(kind string, given params) error {
 	return nil
 }
 
-// givenStorage are the properties that a call sets.
+// givenStorage returns the properties that a call sets.
 func givenStorage(p params) params {
 	given := maps.Clone(p)
 	for _, name := range words("storage type node digest delete") {
@@ -128,12 +128,12 @@ func givenStorage(p params) params {
 	return given
 }
 
-// set takes properties into the configuration. An empty list of nodes is none.
+// set stores properties in the configuration. An empty node list is removed.
 func (s *storage) set(given params) {
 	for name := range given {
 		s.config[name] = given.str(name)
 		if slices.Contains(secretProperties, name) {
-			s.config[name] = "1" // It is in a file of its own.
+			s.config[name] = "1" // The value is stored in a separate file.
 		}
 	}
 	if s.config["nodes"] == "" {
@@ -147,7 +147,7 @@ func (s *storage) set(given params) {
 	s.refresh()
 }
 
-// changed answers a creation or change, with what PVE has made up of it.
+// changed returns the response to a create or update, including any values that PVE generated.
 func (s *storage) changed(madeUp map[string]any) map[string]any {
 	out := map[string]any{"storage": s.id, "type": s.kind}
 	if madeUp != nil {
@@ -158,7 +158,7 @@ func (s *storage) changed(madeUp map[string]any) map[string]any {
 
 var storagePathRE = regexp.MustCompile(`^/[-/a-zA-Z0-9_.@]+$`)
 
-// check is the plugin's check of properties at creation or change.
+// check validates properties on create or update, as the plugin does.
 func (k storageKind) check(given params, create bool) error {
 	if err := k.properties.check(given, create); err != nil {
 		return err
@@ -182,8 +182,8 @@ func (k storageKind) check(given params, create bool) error {
 
 func cleanPath(path string) string { return "/" + strings.Join(splitPath(path), "/") }
 
-// checkContent drops contents that the type does not know, as PVE does with a
-// warning.
+// checkContent drops content types that the storage type does not support. PVE does the same, with
+// a warning.
 func (k storageKind) checkContent(given params) error {
 	if !given.has("content") {
 		return nil
@@ -199,9 +199,9 @@ func (k storageKind) checkContent(given params) error {
 	return nil
 }
 
-// keepKeys puts in place of a backup server's keys what the configuration has of them: a
-// fingerprint, and that there is a master key. The encryption key, which PVE makes when
-// asked for it, is told in the answer and never again.
+// keepKeys replaces a backup server's keys with what the configuration stores: a fingerprint, and a
+// flag for the master key. The encryption key, which PVE generates on request, is returned only in
+// this response.
 func (k storageKind) keepKeys(given params) (answer map[string]any, err error) {
 	if !slices.Contains(k.optional, "encryption-key") {
 		return nil, nil //nolint:nilnil // other types answer nothing more.

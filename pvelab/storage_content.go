@@ -38,8 +38,7 @@ func contentList(c *call) (any, error) {
 	return out, nil
 }
 
-// belongs applies the filter by guest, which PVE forgets for snippets and
-// imports.
+// belongs applies the vmid filter, which PVE ignores for snippets and imports.
 func (v *volume) belongs(c *call) bool {
 	if !c.params.has("vmid") {
 		return true
@@ -53,8 +52,8 @@ func (v *volume) belongs(c *call) bool {
 	return v.vmid == c.params.integer("vmid")
 }
 
-// checkVolumeAccess is PVE's rule for using an existing volume; vmid is the
-// guest that would use it, or 0.
+// checkVolumeAccess applies PVE's permission rule for using an existing volume. vmid is the guest
+// that would use it, or 0.
 func (c *call) checkVolumeAccess(vmid int, volid string) error {
 	name, err := c.lab.parseVolume(volid)
 	if err != nil {
@@ -118,7 +117,7 @@ func imageSuffix(file string) string {
 	return ""
 }
 
-// kibibytes reads a size in KiB, or in MiB or GiB with a suffix, as bytes.
+// kibibytes parses a size in KiB, or in MiB or GiB with a suffix, and returns bytes.
 func kibibytes(s string) int64 {
 	n := int64(number(strings.TrimRight(s, "MG")))
 	switch {
@@ -130,7 +129,7 @@ func kibibytes(s string) int64 {
 	return n << 10
 }
 
-// contentVolume completes a volume name in the path to a volume id.
+// contentVolume expands the volume name in the path to a volume ID.
 func contentVolume(c *call) (volumeName, string, error) {
 	id, volume := c.params.str("storage"), c.params.str("volume")
 	volid := id + ":" + volume
@@ -162,7 +161,7 @@ func contentInfo(c *call) (any, error) {
 	}
 	out := map[string]any{"path": v.path(), "size": v.virtualSize(), "used": v.used, "format": v.format}
 	if v.content != "images" && (v.content != "import" || v.format == "ova") && s.kind != kindPBS {
-		// QEMU's tools look at the file as a raw image of whole sectors.
+		// QEMU's tools treat the file as a raw image of whole sectors.
 		out["size"], out["format"] = (v.size+511)/512*512, "raw"
 	}
 	if v.content == "backup" {
@@ -238,7 +237,7 @@ func contentDelete(c *call) (any, error) {
 	}
 }
 
-// removeVolume is the worker of a deletion.
+// removeVolume is the worker that deletes a volume.
 func (l *Lab) removeVolume(t *task, node, volid string) error {
 	if err := t.sleep(100 * time.Millisecond); err != nil {
 		return err

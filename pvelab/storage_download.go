@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// download is the worker that loads a file for a node.
+// download is the worker that downloads a file to a node.
 type download struct {
 	lab                 *Lab
 	node                string
@@ -20,7 +20,7 @@ type download struct {
 	compression         string
 }
 
-// downloadURL has a node load a file from a server.
+// downloadURL starts a task that downloads a file to a node.
 func downloadURL(c *call) (any, error) {
 	l, content := c.lab, c.params.str("content")
 	s, err := l.storage(c.node, c.params.str("storage"))
@@ -48,8 +48,8 @@ func downloadURL(c *call) (any, error) {
 	return l.startTask(c, c.node, "download", file, d.run), nil
 }
 
-// run loads the file under another name, and gives it its own in the end. One that is
-// there is compared at most.
+// run downloads the file under a temporary name and renames it at the end. An existing file is at
+// most compared by checksum, never replaced.
 func (d download) run(t *task) error {
 	if d.compression != "" && d.name.content != "iso" {
 		return fail("decompression not supported for %s", d.name.content)
@@ -86,7 +86,7 @@ func (d download) run(t *task) error {
 	return nil
 }
 
-// compare tells whether a file that is there is the one that was to be loaded.
+// compare checks that an existing file is the one that was requested.
 func (d download) compare(t *task, old *volume, dest string) error {
 	if d.algorithm == "" {
 		return fail("refusing to override existing file '%s'", dest)
@@ -100,7 +100,7 @@ func (d download) compare(t *task, old *volume, dest string) error {
 	return nil
 }
 
-// load fetches the file, and says so as wget does.
+// load fetches the file and logs what wget would.
 func (d download) load(t *task, temporary string) (*remoteFile, error) {
 	host, err := hostOf(d.url)
 	if err != nil {
@@ -137,7 +137,7 @@ func (d download) load(t *task, temporary string) (*remoteFile, error) {
 	return file, nil
 }
 
-// networkSpeed is in bytes a second.
+// networkSpeed is in bytes per second.
 const networkSpeed = 112 << 20
 
 func (d download) verify(t *task, file *remoteFile) error {
@@ -163,8 +163,8 @@ func sum(algorithm string, data []byte) string {
 	return hex.EncodeToString(h.Sum(nil))
 }
 
-// checksum is that of the file's bytes. Of a file without any it is the one that it was
-// loaded with, and otherwise one that nobody expects.
+// checksum returns the checksum of the file's data. For a file without data, it returns the
+// checksum given for its download, or else one that matches nothing.
 func (v *volume) checksum(algorithm string) string {
 	if v.data == nil && v.loaded.algorithm == algorithm {
 		return v.loaded.checksum
@@ -175,7 +175,7 @@ func (v *volume) checksum(algorithm string) string {
 	return sum(algorithm, v.data)
 }
 
-// length is the file's size and type as wget writes them.
+// length returns the file's size and type as wget prints them.
 func (f *remoteFile) length() string {
 	text := fmt.Sprint(f.size)
 	size, unit := float64(f.size), ""

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestDownload loads what a server of this machine has, and makes up what others have.
+// TestDownload checks that files on a local server are fetched, and those on other hosts simulated.
 func TestDownload(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewServer(http.FileServer(http.Dir("testdata/recordings")))
@@ -19,7 +19,7 @@ func TestDownload(t *testing.T) {
 		const at = "/nodes/pve1/storage/local/download-url"
 		sum := strings.Repeat("0a", 64)
 		c.must(http.MethodPost, at, "url="+server.URL+"/README.md", "filename=real.raw", "content=import")
-		for range 2 { // The second time it is found by its checksum.
+		for range 2 { // The second time, the existing file matches the checksum.
 			c.must(http.MethodPost, at, "url=https://images.example.com/a.qcow2", "filename=made.qcow2", "content=import", "checksum="+sum, "checksum-algorithm=sha512")
 		}
 		l.locked(func() {

@@ -9,7 +9,7 @@ import (
 	"regexp"
 )
 
-// A qcow2 image has the size of its disk at byte 24, a VMDK its sectors at byte 12.
+// A qcow2 image stores its virtual size at byte 24, and a VMDK its sector count at byte 12.
 const (
 	qcow2Magic = "QFI\xfb"
 	vmdkMagic  = "KDMV"
@@ -21,7 +21,7 @@ func hasMagic(data []byte, magic string) bool {
 	return len(data) >= imageHead && bytes.HasPrefix(data, []byte(magic))
 }
 
-// virtualSizeOf is the size of the disk that an image holds.
+// virtualSizeOf returns the virtual size of a disk image.
 func virtualSizeOf(format string, data []byte) int64 {
 	switch {
 	case format == "qcow2" && hasMagic(data, qcow2Magic):
@@ -32,8 +32,8 @@ func virtualSizeOf(format string, data []byte) int64 {
 	return (int64(len(data)) + sectorSize - 1) / sectorSize * sectorSize
 }
 
-// checkImage holds a disk image against its name, as PVE does with what it did not make
-// itself. Anything is a raw image, and without data there is nothing to look at.
+// checkImage checks that a disk image has the format that its name implies, as PVE does for images
+// that it did not create. Any data is a valid raw image, and a file without data is not checked.
 func (t *task) checkImage(name volumeName, file string, data []byte) error {
 	var problem string
 	switch {
@@ -52,7 +52,7 @@ func (t *task) checkImage(name volumeName, file string, data []byte) error {
 	return fail("qemu-img: Could not open '%s': %s", file, problem)
 }
 
-// fromArchive is the first wanted file of a tar archive, nil where it has none.
+// fromArchive returns the first wanted file in a tar archive, or nil if there is none.
 func fromArchive(archive []byte, wanted func(name string) bool) []byte {
 	files := tar.NewReader(bytes.NewReader(archive))
 	for {
@@ -71,5 +71,5 @@ func fromArchive(archive []byte, wanted func(name string) bool) []byte {
 	}
 }
 
-// archivedDiskRE is the name of a disk inside an OVA.
+// archivedDiskRE matches the name of a disk inside an OVA.
 var archivedDiskRE = regexp.MustCompile(`^(import/[^/]+\.ova)/([^/]+\.(qcow2|raw|vmdk))$`)

@@ -1,21 +1,21 @@
 package pvelab
 
-// storageKind is what PVE's plugin of a storage type says of itself.
+// storageKind describes a storage type as its PVE plugin declares it.
 type storageKind struct {
 	properties
 
-	// shared: every node sees the same. mounted: its path is PVE's to choose.
+	// shared means that all nodes see the same data. mounted means that PVE chooses the path.
 	shared, mounted bool
-	// selectExisting: its volumes are made elsewhere.
+	// selectExisting means that volumes are created outside PVE.
 	selectExisting bool
-	// contents are those allowed, usual those of a storage that names none.
+	// contents lists the allowed content types, and usual the default ones.
 	contents, usual []string
 	formats         []string
 }
 
 const (
 	fileContents = "images rootdir vztmpl iso backup snippets import"
-	// everyOption are the properties that all types have.
+	// everyOption lists the properties common to all types.
 	everyOption = "nodes disable content "
 	fileOptions = everyOption + "content-dirs prune-backups max-protected-backups format mkdir create-base-path create-subdirs bwlimit preallocation snapshot-as-volume-chain "
 )

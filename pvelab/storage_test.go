@@ -80,7 +80,7 @@ func TestNodeStorages(t *testing.T) {
 	}
 }
 
-// TestStorageAway: it is enabled, and nothing of it is to be had.
+// An unreachable storage stays enabled, but is inactive and cannot be used.
 func TestStorageAway(t *testing.T) {
 	t.Parallel()
 	l := startLab(t, Options{})
@@ -126,7 +126,7 @@ func TestContentComesInRandomOrder(t *testing.T) {
 
 func TestDeletingAVolume(t *testing.T) {
 	t.Parallel()
-	// The 30 seconds that a deletion is waited for have to do on a busy machine too.
+	// Run in real time, so that the 30-second wait for a deletion is enough on a busy machine.
 	l := startLab(t, Options{Standalone: true, Speed: 1})
 	l.locked(func() {
 		s := l.addStorage("s-a", "dir", 1<<40, map[string]string{"path": "/a", "content": "iso"})

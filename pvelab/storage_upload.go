@@ -21,8 +21,8 @@ var checksums = map[string]func() hash.Hash{
 	"md5": md5.New, "sha1": sha1.New, "sha224": sha256.New224, "sha256": sha256.New, "sha384": sha512.New384, "sha512": sha512.New,
 }
 
-// uploadFile takes a file that was uploaded to the node asked and brings it to
-// the storage of the node named.
+// uploadFile copies a file from the node that received the upload to the storage of the node in the
+// path.
 func uploadFile(c *call) (any, error) {
 	l, content := c.lab, c.params.str("content")
 	node := c.params.str("node")
@@ -55,7 +55,7 @@ func uploadFile(c *call) (any, error) {
 	return l.startTask(c, c.via, "imgcopy", "", u.run), nil
 }
 
-// uploadName makes a file name harmless and checks its extension.
+// uploadName sanitizes a file name and checks its extension.
 func (l *Lab) uploadName(content, given string) (string, error) {
 	given = strings.TrimSuffix(given, "\n")
 	name := unsafeCharRE.ReplaceAllString(given[strings.LastIndexAny(given, `/\`)+1:], "_")
@@ -71,7 +71,7 @@ func (l *Lab) uploadName(content, given string) (string, error) {
 	return name, nil
 }
 
-// uploadJob is the worker that moves an uploaded file to its place.
+// uploadJob is the worker that moves an uploaded file to its destination.
 type uploadJob struct {
 	lab                            *Lab
 	node                           string

@@ -12,20 +12,20 @@ import (
 )
 
 var (
-	// errInterrupted ends the wait of a task that was stopped.
+	// errInterrupted ends the sleep of a task that was stopped.
 	errInterrupted = errors.New("received interrupt")
-	// errTaskLost ends the wait of a task whose node went away: the worker
-	// returns at once and leaves everything as it is.
+	// errTaskLost ends the sleep of a task whose node went down. The worker returns immediately,
+	// without cleaning up.
 	errTaskLost = errors.New("unexpected status")
 )
 
 const (
 	statusOK = "OK"
-	// stopPatience is how long PVE waits for a stopped worker to end.
+	// stopPatience is how long PVE waits for a stopped worker to exit.
 	stopPatience = 5 * time.Second
 )
 
-// taskStore holds all tasks, running and finished, and hands out process ids.
+// taskStore holds all tasks, running and finished, and allocates process IDs.
 type taskStore struct {
 	mu       sync.Mutex
 	boot     time.Time
@@ -40,8 +40,7 @@ func newTaskStore() *taskStore {
 	return &taskStore{boot: time.Now().Add(-time.Hour), lastPID: 1000, all: map[string]*task{}}
 }
 
-// task is a worker of PVE's. Its function runs in its own goroutine, without
-// the lab's lock.
+// task is a PVE worker. Its function runs in its own goroutine, without the lab's lock.
 type task struct {
 	lab                       *Lab
 	ctx                       context.Context //nolint:containedctx // ends when the task is stopped.
@@ -62,9 +61,9 @@ type task struct {
 	end  time.Time
 }
 
-// startTask forks a worker on a node and returns its UPID. The worker's error
-// becomes the exit status, and "TASK ERROR: …" in the log. It is called with
-// the lab's lock held. Without a call the task is root's own.
+// startTask forks a worker on a node and returns its UPID. The worker's error becomes the exit
+// status, and "TASK ERROR: …" in the log. The caller must hold the lab's lock. If c is nil, the
+// task belongs to root.
 func (l *Lab) startTask(c *call, node, typ, id string, run func(t *task) error) string {
 	user, instant := rootUser, false
 	if c != nil {
@@ -93,7 +92,7 @@ func (s *taskStore) add(t *task) *task {
 	return t
 }
 
-// work runs the worker and settles its exit status.
+// work runs the worker and records its exit status.
 func (t *task) work(run func(t *task) error) {
 	defer t.cancel(nil)
 	err := t.plan.begin(t)
@@ -110,7 +109,7 @@ func (t *task) work(run func(t *task) error) {
 	close(t.done)
 }
 
-// retire ends a task and moves it to the finished ones.
+// retire ends a task and adds it to the finished list.
 func (s *taskStore) retire(t *task, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -118,8 +117,7 @@ func (s *taskStore) retire(t *task, err error) {
 	s.finished = append(s.finished, t)
 }
 
-// settle writes the last line of the log, which is all that PVE keeps of an exit
-// status.
+// settle writes the last log line, which is PVE's only record of an exit status.
 func (t *task) settle(err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -154,8 +152,8 @@ func (t *task) warnf(format string, a ...any) {
 	t.warnings++
 }
 
-// sleep waits for a duration of PVE's; here a task can be held and stopped. Its
-// error is errInterrupted or errTaskLost.
+// sleep waits for a simulated duration, during which the task can be held or stopped. Its error is
+// errInterrupted or errTaskLost.
 func (t *task) sleep(d time.Duration) error {
 	if err := t.plan.hold(t); err != nil {
 		return err
@@ -163,7 +161,7 @@ func (t *task) sleep(d time.Duration) error {
 	return t.pause(d)
 }
 
-// pause is sleep where no fault holds the task.
+// pause is like sleep, but a fault cannot hold the task.
 func (t *task) pause(d time.Duration) error {
 	if t.instant {
 		return nil
@@ -174,18 +172,18 @@ func (t *task) pause(d time.Duration) error {
 	return nil
 }
 
-// isLost reports whether the task's node went away.
+// isLost reports whether the task's node went down.
 func (t *task) isLost() bool { return errors.Is(context.Cause(t.ctx), errTaskLost) }
 
-// running reports whether the task has not ended, and its exit status if it has.
+// running reports whether the task is still running and, if not, its exit status.
 func (t *task) running() (bool, string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.exit == "", t.exit
 }
 
-// await waits for a task for at most a duration of PVE's, without the lab's lock.
-// done is false where the task still runs.
+// await waits for a task for at most the simulated duration d, releasing the lab's lock meanwhile.
+// done is false if the task is still running.
 func (c *call) await(upid string, d time.Duration) (exit string, done bool) {
 	t, _ := c.lab.tasks.find(c.node, upid)
 	if t == nil {
@@ -204,7 +202,7 @@ func (c *call) await(upid string, d time.Duration) (exit string, done bool) {
 	}
 }
 
-// stopTasks ends every worker and waits for them.
+// stopTasks cancels all workers and waits for them.
 func (l *Lab) stopTasks() {
 	l.tasks.mu.Lock()
 	for _, t := range l.tasks.started {
@@ -214,7 +212,7 @@ func (l *Lab) stopTasks() {
 	l.tasks.workers.Wait()
 }
 
-// loseTasks ends the workers of a node that went away.
+// loseTasks cancels the workers of a node that went down.
 func (s *taskStore) loseTasks(node string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -225,8 +223,8 @@ func (s *taskStore) loseTasks(node string) {
 	}
 }
 
-// find returns the task of a node, nil when there is none. Its second value is
-// false where the text is no UPID at all.
+// find returns a node's task, or nil if there is none. The second result is false if upid is not a
+// valid UPID.
 func (s *taskStore) find(node, upid string) (*task, bool) {
 	if !upidRE.MatchString(upid) {
 		return nil, false

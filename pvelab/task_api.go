@@ -27,7 +27,7 @@ func taskIndex(*call) (any, error) {
 	return []map[string]string{{"name": "log"}, {"name": "status"}}, nil
 }
 
-// taskOf finds the task that the path names, on the node that the path names.
+// taskOf looks up the task in the path, on the node in the path.
 func (c *call) taskOf() (*task, error) {
 	t, wellFormed := c.lab.tasks.find(c.node, c.params.str("upid"))
 	if !wellFormed {
@@ -39,8 +39,7 @@ func (c *call) taskOf() (*task, error) {
 	return t, nil
 }
 
-// owns reports whether the caller started the task; a user owns what the tokens
-// started, too.
+// owns reports whether the caller started the task. A user also owns the tasks of their tokens.
 func (c *call) owns(t *task) bool {
 	owner, _, isToken := splitTokenID(t.user)
 	return c.auth.id() == t.user || isToken && c.auth.id() == owner
@@ -68,8 +67,8 @@ func taskStatus(c *call) (any, error) {
 	return out, nil
 }
 
-// describe gives the fields that every view of a task has. A token's task names
-// the token apart from its user, except in the list of active ones.
+// describe returns the fields common to all views of a task. A token's task shows user and token
+// separately, except in the list of active tasks.
 func (t *task) describe(splitToken bool) map[string]any {
 	out := map[string]any{
 		"upid": t.upid, "node": t.node, "type": t.typ, "id": t.id,
@@ -114,7 +113,7 @@ func taskLog(c *call) (any, error) {
 	return counted{data: out, total: len(lines)}, nil
 }
 
-// logOf finds the task whose log is read; an unknown one is no error.
+// logOf looks up the task whose log is requested. An unknown task is not an error.
 func (c *call) logOf() (*task, error) {
 	t, wellFormed := c.lab.tasks.find(c.node, c.params.str("upid"))
 	if !wellFormed {
@@ -142,8 +141,7 @@ func (c *call) downloadLog(lines []string) (any, error) {
 	return file{contentType: "text/plain", body: []byte(strings.Join(lines, "\n") + "\n")}, nil
 }
 
-// stopTask interrupts a worker and waits for its end; a finished one is left
-// alone.
+// stopTask interrupts a worker and waits for it to end. It does nothing to a finished task.
 func stopTask(c *call) (any, error) {
 	t, err := c.taskOf()
 	if err != nil {
@@ -164,7 +162,7 @@ func stopTask(c *call) (any, error) {
 	return nil, nil
 }
 
-// taskFilter is what /nodes/{node}/tasks is asked for.
+// taskFilter holds the filters of a request to /nodes/{node}/tasks.
 type taskFilter struct {
 	call     *call
 	auditor  bool
@@ -190,8 +188,8 @@ func newTaskFilter(c *call) taskFilter {
 	return f
 }
 
-// matches compares what the list shows of a task: in the list of active ones a
-// token's user is the whole token id.
+// matches filters on the values that the list shows. In the list of active tasks, a token's user is
+// the full token ID.
 func (f taskFilter) matches(t *task, shown map[string]any) bool {
 	p := f.call.params
 	user := text(shown["user"])
@@ -252,7 +250,7 @@ func nodeTasks(c *call) (any, error) {
 	return counted{data: matching[start:end], total: len(matching)}, nil
 }
 
-// active lists a node's running tasks, in the order of their start.
+// active lists a node's running tasks in the order they started.
 func (s *taskStore) active(node string) []*task {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -265,7 +263,7 @@ func (s *taskStore) active(node string) []*task {
 	return out
 }
 
-// archive lists a node's finished tasks, the latest first.
+// archive lists a node's finished tasks, newest first.
 func (s *taskStore) archive(node string) []*task {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -293,8 +291,7 @@ func (t *task) archiveEntry() map[string]any {
 	return out
 }
 
-// clusterTasks shows what the nodes last broadcast: their running tasks and a few
-// finished ones.
+// clusterTasks returns what the nodes last broadcast: their running tasks and a few finished ones.
 func clusterTasks(c *call) (any, error) {
 	all := c.can("/", "Sys.Audit")
 	out := []any{}

@@ -20,7 +20,7 @@ func statusOf(t *testing.T, c *client, upid string) map[string]any {
 	return s
 }
 
-// settled waits for the end of a task.
+// settled waits for a task to end.
 func settled(t *testing.T, c *client, upid string) map[string]any {
 	t.Helper()
 	for range 12000 {

@@ -17,118 +17,121 @@ const (
 	pve92 version = 902
 )
 
-// feature is a way in which the versions of PVE differ. Its value is the version that
-// has brought it; where only the two that the lab plays were compared, it is pve92.
+// feature is a difference between PVE versions. Its value is the version that introduced it, or
+// pve92 if only the two simulated versions were compared.
 type feature version
 
-// What the API can do.
+// API capabilities.
 const (
-	// haRules place guests under HA; before there were groups.
+	// haRules place guests under HA. Older versions use groups.
 	haRules = feature(pve90)
-	// haFailback is a setting of each HA resource; before it was one of groups.
+	// haFailback is a setting of each HA resource. In older versions, it is a group setting.
 	haFailback = feature(pve90)
-	// haDisarming switches HA off for a while.
+	// haDisarming temporarily disables HA.
 	haDisarming = feature(pve91)
-	// agentPrivileges are the VM.GuestAgent ones; before VM.Monitor stood for them.
+	// agentPrivileges are the VM.GuestAgent privileges, which replace VM.Monitor.
 	agentPrivileges = feature(pve90)
 	// replicatePrivilege is VM.Replicate.
 	replicatePrivilege = feature(pve90)
-	// poolLetters: the name of a new pool begins with a letter.
+	// poolLetters: the name of a new pool must start with a letter.
 	poolLetters = feature(pve90)
-	// tokenCommentsEmptied: a token's comment can be emptied.
+	// tokenCommentsEmptied: a token's comment can be cleared.
 	tokenCommentsEmptied = feature(pve91)
-	// startPrivilege: creating a VM that is to start takes VM.PowerMgmt.
+	// startPrivilege: creating and starting a VM in one call requires VM.PowerMgmt.
 	startPrivilege = feature(pve92)
-	// bulkActions are those of /cluster/bulk-action.
+	// bulkActions are the endpoints under /cluster/bulk-action.
 	bulkActions = feature(pve91)
 	// sdnFabrics are networks between nodes.
 	sdnFabrics = feature(pve90)
 	// ociImages are container templates from registries.
 	ociImages = feature(pve91)
-	// customCPUModels are those of /cluster/qemu.
+	// customCPUModels are the CPU models under /cluster/qemu.
 	customCPUModels = feature(pve92)
-	// storageIdentity tells whether two storages are one.
+	// storageIdentity shows whether two storages are the same.
 	storageIdentity = feature(pve92)
-	// nestedVirtFlag is a CPU flag that switches nested virtualization.
+	// nestedVirtFlag is a CPU flag that toggles nested virtualization.
 	nestedVirtFlag = feature(pve92)
 	// nicsWithoutBridge are accepted.
 	nicsWithoutBridge = feature(pve92)
-	// unplugsEarly: a guest that still boots lets go of SCSI disks.
+	// unplugsEarly: a guest that is still booting releases SCSI disks.
 	unplugsEarly = feature(pve92)
-	// uniqueNewTags: the tags of a new VM are sorted, without doubles.
+	// uniqueNewTags: the tags of a new VM are sorted and deduplicated.
 	uniqueNewTags = feature(pve92)
-	// machineRevisions: PVE has changed QEMU's newest machine.
+	// machineRevisions: PVE has its own revisions of QEMU's newest machine type.
 	machineRevisions = feature(pve92)
-	// quotaRollback: a rollback gives a ZFS subvolume the size that it had.
+	// quotaRollback: a rollback restores the size of a ZFS subvolume.
 	quotaRollback = feature(pve92)
-	// blockdevMirror: the target of a running VM's disk gets an aio setting of its own.
+	// blockdevMirror: when a running VM's disk is copied, the target gets its own aio setting.
 	blockdevMirror = feature(pve90)
-	// blockFormats: PVE asks the storage for a volume's format; before it read the name's ending.
+	// blockFormats: PVE gets a volume's format from the storage. Older versions use the name's
+	// extension.
 	blockFormats = feature(pve90)
 	// tpmFormats: a TPM state need not be raw.
 	tpmFormats = feature(pve91)
-	// ctPreconditions: a container's migration has a check, as a VM's has.
+	// ctPreconditions: container migration has a precondition check, like VM migration.
 	ctPreconditions = feature(pve90)
-	// destroyWarnings: a volume that cannot be found or freed is a warning of the task.
+	// destroyWarnings: a volume that cannot be found or freed causes a task warning.
 	destroyWarnings = feature(pve92)
-	// ovaIntoVM: a disk of an OVA can be imported into a VM that exists; before that waited for the VM's own lock.
+	// ovaIntoVM: a disk from an OVA can be imported into an existing VM. Older versions block on
+	// the VM's own lock.
 	ovaIntoVM = feature(pve92)
-	// resizePreallocation: qemu-img is told what to preallocate when it resizes.
+	// resizePreallocation: a resize passes the preallocation mode to qemu-img.
 	resizePreallocation = feature(pve92)
-	// bareBooleans: a property string's default key takes "yes" and "on", too.
+	// bareBooleans: a property string's default key also accepts "yes" and "on".
 	bareBooleans = feature(pve92)
 )
 
-// What answers show.
+// Response contents.
 const (
-	// pressures are how long guests waited for processor, disks and memory.
+	// pressures show how long guests waited for CPU, disk and memory.
 	pressures = feature(pve90)
-	// hostMemory is what a VM takes of its node's memory.
+	// hostMemory is how much of its node's memory a VM uses.
 	hostMemory = feature(pve90)
-	// dbusState: what a migration can keep of the firewall's connections.
+	// dbusState: whether a migration can preserve the firewall's connection state.
 	dbusState = feature(pve90)
-	// networkResources are listed in /cluster/resources; before there were SDN zones.
+	// networkResources are listed in /cluster/resources. Older versions list SDN zones.
 	networkResources = feature(pve91)
-	// storageFormats are told by name.
+	// storageFormats are reported in named fields.
 	storageFormats = feature(pve91)
-	// localCloudInit: a migration's check tells cloud-init drives from other disks.
+	// localCloudInit: the migration check distinguishes cloud-init drives from other disks.
 	localCloudInit = feature(pve92)
-	// nodeDetails are the processor's vendor and family, and the available memory.
+	// nodeDetails are the CPU vendor and family, and the available memory.
 	nodeDetails = feature(pve92)
-	// nodeTimeZone is told.
+	// nodeTimeZone is reported.
 	nodeTimeZone = feature(pve92)
-	// missingLogs are lists, as other logs are; before they were a single line.
+	// missingLogs are returned as lists, like other logs. Older versions return a single line.
 	missingLogs = feature(pve92)
-	// chunkedRefusal: a chunked body is refused; before the connection was cut.
+	// chunkedRefusal: a chunked body is rejected. Older versions drop the connection.
 	chunkedRefusal = feature(pve92)
 )
 
-// What texts and tasks' logs say.
+// Messages and task logs.
 const (
-	// copiesLogged: tasks name the volumes that they copy, allocate and remove.
+	// copiesLogged: tasks log the volumes that they copy, allocate and remove.
 	copiesLogged = feature(pve92)
-	// missingTemplateLogged: the log of a new container names the template that it lacks.
+	// missingTemplateLogged: the log of a new container names a missing template.
 	missingTemplateLogged = feature(pve92)
-	// extendedClusters are the layout of linked clones in qcow2.
+	// extendedClusters are the qcow2 layout of linked clones.
 	extendedClusters = feature(pve92)
-	// lateEFIWarning comes when volumes were checked; before it came first.
+	// lateEFIWarning is logged after volumes are checked. Older versions log it first.
 	lateEFIWarning = feature(pve92)
-	// agentChannel is called qga; before it was qmp.
+	// agentChannel is called qga. Older versions call it qmp.
 	agentChannel = feature(pve92)
-	// requiredByText tells of a parameter that is missing since another one needs it.
+	// requiredByText is the message for a missing parameter that another one requires.
 	requiredByText = feature(pve92)
-	// runningCloneText is how the clone of a running container is refused.
+	// runningCloneText is the error message for cloning a running container.
 	runningCloneText = feature(pve92)
-	// newPerlLines are where PVE's code dies.
+	// newPerlLines are the source line numbers in PVE's error messages.
 	newPerlLines = feature(pve92)
 )
 
-// release is what the lab tells of a version that it plays.
+// release describes a simulated version.
 type release struct {
 	version
-	// api is its schema.
+	// api returns its schema.
 	api func() (*apischema.Schema, error)
-	// number, repoid and name are in /version, kernel is that of the default package.
+	// number, repoid and name appear in /version. kernel is the version of the default kernel
+	// package.
 	number, name, repoid, kernel string
 }
 
@@ -137,12 +140,12 @@ var releases = map[string]release{
 	"8.4": {version: pve84, api: schemaIn(8, pve84), number: "8.4.21", name: "8.4", repoid: "2606ac850d46da29", kernel: "6.8.12-18-pve"},
 }
 
-// schemaIn reads an embedded schema once: labs share it.
+// schemaIn returns a function that reads an embedded schema once, so that labs share it.
 func schemaIn(major int, v version) func() (*apischema.Schema, error) {
 	return sync.OnceValues(func() (*apischema.Schema, error) { return apischema.Read(major, v.dialect()) })
 }
 
-// dialect is how a version verifies parameters.
+// dialect returns the version's rules for parameter validation.
 func (v version) dialect() apischema.Dialect {
 	return apischema.Dialect{
 		BareBooleans: v.has(bareBooleans), RequiredByText: v.has(requiredByText),
@@ -152,11 +155,11 @@ func (v version) dialect() apischema.Dialect {
 
 func (v version) has(f feature) bool { return v >= version(f) }
 
-// has reports whether the version that the lab plays has a feature.
+// has reports whether the simulated version has a feature.
 func (l *Lab) has(f feature) bool { return l.release.has(f) }
 
-// index leaves out of an index the names that a feature has brought, where the version
-// lacks it.
+// index removes from an index the names that a feature introduced, if the version lacks that
+// feature.
 func (l *Lab) index(names []string, f feature, brought ...string) []string {
 	if l.has(f) {
 		return names

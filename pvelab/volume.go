@@ -12,32 +12,32 @@ type volume struct {
 	volumeName
 	volid   string
 	storage *storage
-	// size and used are bytes.
+	// size and used are in bytes.
 	size, used int64
-	// virtual is the size in bytes of the disk that an imported image holds.
+	// virtual is the virtual size in bytes of an imported image.
 	virtual   int64
 	ctime     int64
 	notes     string
 	protected bool
-	// contentID names the data: it stays with a volume that is renamed or made a
-	// base, and goes along with a full copy.
+	// contentID identifies the data. It is preserved when a volume is renamed, converted to a base
+	// volume or fully copied.
 	contentID string
-	// unpacked is the template that a container's root volume was made from.
+	// unpacked is the template that a container's root volume was created from.
 	unpacked string
-	// snapshots are oldest first.
+	// snapshots are ordered oldest first.
 	snapshots []volumeSnapshot
-	// data are the bytes of an uploaded file, nil elsewhere.
+	// data is the content of an uploaded file, otherwise nil.
 	data []byte
-	// saved is what a backup holds, nil elsewhere.
+	// saved is the content of a backup, otherwise nil.
 	saved *saved
-	// loaded tells the checksum that a file without data was loaded with.
+	// loaded holds the checksum given for the download of a file without data.
 	loaded remoteFile
 }
 
-// volumeName is what a volume id says.
+// volumeName is a parsed volume ID.
 type volumeName struct {
 	storageID string
-	// name is the id without the storage.
+	// name is the ID without the storage.
 	name string
 	// file is the last part of the name.
 	file    string
@@ -45,10 +45,10 @@ type volumeName struct {
 	format  string
 	vmid    int
 	base    bool
-	// parent is the base volume's name of a linked clone, as in
-	// 9000/base-9000-disk-0.qcow2 on a directory. Thin LVM names none.
+	// parent is the name of a linked clone's base volume, such as 9000/base-9000-disk-0.qcow2 on a
+	// directory. It is empty on thin LVM.
 	parent string
-	// archive is the name of the OVA that holds a disk.
+	// archive is the name of the OVA that contains a disk.
 	archive string
 }
 
@@ -67,7 +67,7 @@ var (
 	backupOwnerRE = regexp.MustCompile(`^vzdump-(?:openvz|lxc|qemu)-(\d+)-.+`)
 )
 
-// parseVolume reads a volume id as the storage's plugin does.
+// parseVolume parses a volume ID as the storage's plugin does.
 func (l *Lab) parseVolume(volid string) (volumeName, error) {
 	m := volumeIDRE.FindStringSubmatch(volid)
 	if m == nil {
@@ -120,7 +120,7 @@ func (v *volumeName) parseImage(vmid, file string) error {
 	return nil
 }
 
-// fileFormat is the format that content lists show of a file.
+// fileFormat returns a file's format as content lists show it.
 func fileFormat(content, file string) string {
 	switch content {
 	case "iso":
@@ -148,12 +148,12 @@ func number(digits string) int {
 	return n
 }
 
-// directories of a file storage by content.
+// directories maps content types to the subdirectories of a file storage.
 var directories = map[string]string{
 	"iso": "template/iso", "vztmpl": "template/cache", "backup": "dump", "snippets": "snippets", "import": "import",
 }
 
-// pathOf is where a volume lies on a node.
+// pathOf returns a volume's path on a node.
 func (s *storage) pathOf(v volumeName) string {
 	switch {
 	case s.kind == kindPBS:
@@ -167,10 +167,10 @@ func (s *storage) pathOf(v volumeName) string {
 	}
 }
 
-// path is where the volume lies on a node.
+// path returns the volume's path on a node.
 func (v *volume) path() string { return v.storage.pathOf(v.volumeName) }
 
-// volume finds an existing volume that a node can reach.
+// volume looks up an existing volume that a node can reach.
 func (l *Lab) volume(node, volid string) (*volume, error) {
 	name, err := l.parseVolume(volid)
 	if err != nil {
@@ -203,7 +203,7 @@ func (l *Lab) volumesOf(node string, vmid int) []*volume {
 	return out
 }
 
-// put adds a volume whose name was parsed.
+// put adds a volume with an already parsed name.
 func (s *storage) put(node string, name volumeName, size int64) *volume {
 	v := &volume{
 		volumeName: name, volid: s.id + ":" + name.name, storage: s,
@@ -217,7 +217,7 @@ func (s *storage) put(node string, name volumeName, size int64) *volume {
 	return v
 }
 
-// occupied is about what an empty image takes.
+// occupied returns the approximate space that an empty image uses.
 func occupied(format string, size int64) int64 {
 	if format == "qcow2" {
 		return 256<<10 + blocks(size/16384)
@@ -227,7 +227,7 @@ func occupied(format string, size int64) int64 {
 
 func blocks(size int64) int64 { return (size + 4095) / 4096 * 4096 }
 
-// addFile puts a file such as iso/x.iso or vztmpl/x.tar.gz on a storage.
+// addFile adds a file such as iso/x.iso or vztmpl/x.tar.gz to a storage.
 func (s *storage) addFile(node, name string, size int64) (*volume, error) {
 	parsed, err := s.parse(name)
 	if err != nil {
@@ -236,8 +236,8 @@ func (s *storage) addFile(node, name string, size int64) (*volume, error) {
 	return s.put(node, parsed, size), nil
 }
 
-// alloc makes an empty image of a number of bytes. Without a name it takes the
-// next free vm-<vmid>-disk-<n>, without a format the storage's own.
+// alloc creates an empty image of size bytes. The name defaults to the next free
+// vm-<vmid>-disk-<n>, and the format to the storage's default.
 func (s *storage) alloc(node string, vmid int, format, file string, size int64) (*volume, error) {
 	if format == "" {
 		format = s.defaultFormat()
@@ -264,7 +264,7 @@ func (s *storage) alloc(node string, vmid int, format, file string, size int64) 
 	return s.put(node, name, size), nil
 }
 
-// volumePath is the name of a guest's image in a volume id.
+// volumePath returns the name of a guest's image as it appears in a volume ID.
 func (s *storage) volumePath(vmid int, file string) string {
 	if s.path == "" {
 		return file
@@ -272,7 +272,7 @@ func (s *storage) volumePath(vmid int, file string) string {
 	return fmt.Sprintf("%d/%s", vmid, file)
 }
 
-// virtualSize is the size of the disk in bytes.
+// virtualSize returns the size of the disk in bytes.
 func (v *volume) virtualSize() int64 {
 	if v.virtual != 0 {
 		return v.virtual
@@ -280,7 +280,7 @@ func (v *volume) virtualSize() int64 {
 	return v.size
 }
 
-// imageName checks an image's file name and makes it a volume name.
+// imageName validates an image's file name and converts it to a volume name.
 func (s *storage) imageName(vmid int, format, file string) (volumeName, error) {
 	if s.path == "" {
 		return s.blockName(vmid, format, file)
@@ -295,10 +295,10 @@ func (s *storage) imageName(vmid int, format, file string) (volumeName, error) {
 	return s.parse(s.volumePath(vmid, file))
 }
 
-// freeName is the first vm-<vmid>-disk-<n> that no image of the guest has,
-// whatever its format.
+// freeName returns the first vm-<vmid>-disk-<n> that none of the guest's images uses, in any
+// format.
 func (s *storage) freeName(node string, vmid int, format string) (string, error) {
-	const most = 1024 // volumes a guest can have on one storage.
+	const most = 1024 // Maximum number of a guest's volumes on one storage.
 	prefix := "vm"
 	if format == "subvol" {
 		prefix = "subvol"
@@ -323,7 +323,7 @@ func (s *storage) hasStem(node, stem string) bool {
 	return false
 }
 
-// describe is the volume's entry in a content list.
+// describe returns the volume's entry in a content list.
 func (v *volume) describe() map[string]any {
 	out := map[string]any{"volid": v.volid, "content": v.content, "format": v.format, "size": v.size, "ctime": v.ctime}
 	if v.content == "images" {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// The storage types that keep volumes and no files.
+// The storage types that hold volumes but no files.
 const (
 	typeLVM  = "lvm"
 	typeThin = "lvmthin"
@@ -41,14 +41,14 @@ func (v *volumeName) parseBlock(kind string) error {
 	return nil
 }
 
-// namesParents reports whether a block storage names a linked clone after its base
-// volume, too: base-9000-disk-0/vm-110-disk-0. Only there a clone holds its template.
+// namesParents reports whether a block storage includes the base volume in a linked clone's name:
+// base-9000-disk-0/vm-110-disk-0. Only on such block storages does a clone depend on its template.
 func namesParents(kind string) bool { return kind == typeZFS || kind == typeRBD }
 
 // chained reports whether the storage keeps snapshots as a chain of qcow2 volumes.
 func (s *storage) chained() bool { return s.config["snapshot-as-volume-chain"] == "1" }
 
-// formats are the image formats that the storage takes.
+// formats returns the image formats that the storage supports.
 func (s *storage) formats() []string {
 	known := storageKinds[s.kind].formats
 	if len(known) == 0 || s.kind == typeLVM && !s.chained() {
@@ -57,7 +57,8 @@ func (s *storage) formats() []string {
 	return known
 }
 
-// fileName is the name of a volume of a format: files, and qcow2 on LVM, end with it.
+// fileName returns a volume's name. Files, and qcow2 volumes on LVM, have the format as their
+// extension.
 func (s *storage) fileName(stem, format string) string {
 	if s.path != "" || s.kind == typeLVM && format == "qcow2" {
 		return stem + "." + format
@@ -65,8 +66,8 @@ func (s *storage) fileName(stem, format string) string {
 	return stem
 }
 
-// rounded is the size in bytes that a volume gets: LVM has extents of 4 MiB, ZFS
-// volumes and RBD images have whole MiB.
+// rounded returns the size in bytes that a volume gets. LVM rounds up to 4 MiB extents, and ZFS
+// volumes and RBD images to whole MiB.
 func (s *storage) rounded(format string, size int64) int64 {
 	unit := int64(1)
 	switch {
@@ -78,8 +79,8 @@ func (s *storage) rounded(format string, size int64) int64 {
 	return (size + unit - 1) / unit * unit
 }
 
-// blockName checks format and name of a new volume. RBD makes a raw image whatever
-// is asked for.
+// blockName validates the format and name of a new volume. RBD creates a raw image whatever format
+// is requested.
 func (s *storage) blockName(vmid int, format, file string) (volumeName, error) {
 	prefix := "vm"
 	switch {
@@ -100,7 +101,7 @@ func (s *storage) blockName(vmid int, format, file string) (volumeName, error) {
 	return s.parse(file)
 }
 
-// blockPath is where a node finds a volume of a block storage.
+// blockPath returns the path of a block storage's volume on a node.
 func (s *storage) blockPath(v volumeName) string {
 	switch {
 	case s.kind == typeRBD:
@@ -113,10 +114,10 @@ func (s *storage) blockPath(v volumeName) string {
 	return fmt.Sprintf("/dev/%s/%s", s.config["vgname"], v.file)
 }
 
-// dataset is the name that ZFS has for a volume.
+// dataset returns a volume's ZFS name.
 func (s *storage) dataset(v volumeName) string { return s.config["pool"] + "/" + v.file }
 
-// errExists is what the storage's tools say of a name that is taken, such as that of a
+// errExists returns the error of the storage's tools for a name that is taken, for example by a
 // leftover cloud-init volume.
 func (s *storage) errExists(v volumeName) error {
 	switch s.kind {
@@ -131,7 +132,7 @@ func (s *storage) errExists(v volumeName) error {
 	return fail("disk image '%s' already exists", s.pathOf(v))
 }
 
-// checkSpace fails with what the storage's tools say when a full storage should hold more.
+// checkSpace returns the error of the storage's tools if the storage is full.
 func (s *storage) checkSpace(v volumeName) error {
 	switch {
 	case !s.lab.storageFull(s.id):
