@@ -12,28 +12,28 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// AccessService reads privileges, and signs users in.
+// AccessService reads privileges and logs users in.
 type AccessService struct{ c *Client }
 
-// SignIn has PVE give a ticket to a user. Without a password it is the client's own user,
-// who signs in with one.
+// SignIn requests a ticket for a user. If password is empty, it logs in as the client's own user,
+// who must use password authentication.
 func (s *AccessService) SignIn(ctx context.Context, user, password string) (Ticket, error) {
 	return s.c.wire.SignIn(ctx, user, password)
 }
 
-// Permissions maps paths to privileges; the value tells whether the privilege
-// propagates to what lies below. Either way it is held on the path itself.
+// Permissions maps paths to privileges. The value says whether the privilege propagates to
+// subpaths; either way it applies to the path itself.
 type Permissions map[string]map[string]bool
 
-// Has reports whether a privilege is held on a path that is listed. Asked for
-// one path PVE lists that one, with what it inherits.
+// Has reports whether a privilege is held on a listed path. When queried for a single path, PVE
+// lists that path with its inherited privileges.
 func (p Permissions) Has(path, privilege string) bool {
 	_, held := p[path][privilege]
 	return held
 }
 
-// Permissions reads the token's own privileges: on one path, or, with "", on
-// every path that an ACL names.
+// Permissions reads the token's own privileges on one path or, if path is "", on every path that an
+// ACL names.
 func (s *AccessService) Permissions(ctx context.Context, path string) (Permissions, error) {
 	query := url.Values{}
 	setGiven(query, "path", path)
@@ -51,11 +51,10 @@ func (s *AccessService) Permissions(ctx context.Context, path string) (Permissio
 	return permissions, nil
 }
 
-// Holds reports whether a privilege is held on a path: PVE lists each path that
-// an entry of the access control or a pool's membership names, with what is in
-// force there. What lies below the nearest listed one has what propagates. A
-// path without any privilege is not listed, so that an entry which takes all
-// away is not seen.
+// Holds reports whether a privilege is held on a path, directly or by propagation. PVE lists every
+// path named by an ACL entry or a pool membership, with its effective privileges. An unlisted path
+// inherits the propagating privileges of its nearest listed ancestor. PVE omits paths without any
+// privilege, so an entry that revokes all of them is not detected.
 func (p Permissions) Holds(path, privilege string) bool {
 	if _, listed := p[path]; listed {
 		return p.Has(path, privilege)
@@ -63,7 +62,7 @@ func (p Permissions) Holds(path, privilege string) bool {
 	return p.Below(parent(path), privilege)
 }
 
-// Below reports whether a privilege is held on all that lies below a path.
+// Below reports whether a privilege propagates to everything below a path.
 func (p Permissions) Below(path, privilege string) bool {
 	for ; path != ""; path = parent(path) {
 		if privileges, listed := p[path]; listed {
@@ -73,7 +72,7 @@ func (p Permissions) Below(path, privilege string) bool {
 	return false
 }
 
-// OnSome reports whether a privilege is held on some path of a kind.
+// OnSome reports whether a privilege is held on any path with the given prefix.
 func (p Permissions) OnSome(prefix, privilege string) bool {
 	for path := range p {
 		if strings.HasPrefix(path, prefix) && p.Has(path, privilege) {
@@ -90,8 +89,8 @@ func parent(path string) string {
 	return path[:max(1, strings.LastIndexByte(path, '/'))]
 }
 
-// Empty reports whether no privilege is held at all, as with a token with
-// privilege separation that nobody has granted anything.
+// Empty reports whether no privilege is held at all, as for a privilege-separated token that has
+// not been granted anything.
 func (p Permissions) Empty() bool {
 	for _, privileges := range p {
 		if len(privileges) > 0 {
@@ -112,7 +111,7 @@ type ACLEntry struct {
 
 func (e ACLEntry) String() string { return fmt.Sprintf("%s for %s %s", e.Role, e.Type, e.Principal) }
 
-// GuestACLPath is the path of a guest in the access control.
+// GuestACLPath returns the ACL path of a guest.
 func GuestACLPath(vmid int) string { return "/vms/" + strconv.Itoa(vmid) }
 
 // GuestACL lists the ACL entries on a guest's own path. PVE returns them to a token

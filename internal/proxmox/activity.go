@@ -13,10 +13,11 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Operation is work of PVE's during which the power state that it lists is not the guest's own.
+// Operation is a PVE operation during which the reported power state may differ from the guest's
+// own.
 type Operation string
 
-// The operations.
+// The operations that affect the reported power state.
 const (
 	OperationBackup    Operation = "backup"
 	OperationMigration Operation = "migration"
@@ -25,7 +26,7 @@ const (
 	OperationStart Operation = "start"
 )
 
-// The power states that a guest can have of its own.
+// The power states of a guest, apart from any operation in progress.
 const (
 	StatusRunning = "running"
 	StatusStopped = "stopped"
@@ -39,39 +40,39 @@ var (
 	}
 )
 
-// IsOperationLock reports whether a guest's lock is that of an [Operation].
+// IsOperationLock reports whether a guest's lock belongs to an [Operation].
 func IsOperationLock(lock string) bool { return operationByLock[lock] != "" }
 
-// IsUp reports whether the guest's system runs or is paused. To back up a VM that is off, vzdump
-// starts QEMU without the processors, which PVE lists as running. Only a status read by
-// [GuestService.Status] can tell.
+// IsUp reports whether the guest's OS is running or paused. To back up a stopped VM, vzdump starts
+// QEMU with its CPUs halted, which PVE lists as running. Only a status read by
+// [GuestService.Status] distinguishes the two.
 func (s GuestStatus) IsUp() bool {
 	return s.Running() && (s.QMPStatus != "prelaunch" || operationByLock[s.Lock] != OperationBackup)
 }
 
-// Operations are those in progress on a node, by vmid. A lock does not tell of all: vzdump, a
-// migration and a rollback unlock a guest before they start it.
+// Operations contains the operations in progress on a node, by VMID. Locks do not reveal all of
+// them: vzdump, a migration and a rollback unlock a guest before they start it.
 type Operations map[int]operation
 
 type operation struct {
 	what Operation
 	task codec.UPID
-	// found and mode are what vzdump has logged of the guest, "" before it has: its power state
-	// before the backup, and the mode in effect.
+	// found is the guest's power state before the backup, and mode the backup mode in effect. Each
+	// is "" until vzdump has logged it.
 	found, mode string
 }
 
-// Concern reports whether an operation works on a guest with this lock. Read the operations before
-// the guest's status: one that ends in between has left the guest as it stays.
+// Concern reports whether an operation affects a guest with this lock. Read the operations before
+// the guest's status: an operation that ends in between has left the guest in its final state.
 func (o Operations) Concern(vmid int, lock string) bool {
 	return o[vmid].what != "" || IsOperationLock(lock)
 }
 
-// activeTaskLimit is more than a node runs at once; PVE's default is 50.
+// activeTaskLimit is more tasks than a node runs at once. PVE's default limit is 50.
 const activeTaskLimit = 10000
 
-// Operations reads what is in progress on a node: one call, and the log of each running backup
-// job. Without Sys.Audit on the node only the token's own tasks are seen.
+// Operations reads the operations in progress on a node. It makes one call, and reads the log of
+// each running backup job. Without Sys.Audit on the node, only the token's own tasks are visible.
 func (c *Client) Operations(ctx context.Context, node string) (Operations, error) {
 	tasks, err := c.Tasks.List(ctx, node, TaskFilter{Source: TasksActive, Limit: activeTaskLimit})
 	if err != nil {
@@ -102,8 +103,8 @@ var (
 	textBackupEnds = regexp.MustCompile(`^(INFO: Finished Backup of VM \d+ |ERROR: Backup of VM \d+ failed)`)
 )
 
-// backupProgress finds the guest that a backup job is at, in its log from the end. The operation
-// is zero while the job waits for another one, and between two guests.
+// backupProgress finds the guest that a backup job is working on by reading its log backward. The
+// operation is zero while the job waits for another job, and between two guests.
 func (c *Client) backupProgress(ctx context.Context, task codec.UPID) (int, operation, error) {
 	first, total, err := c.Tasks.Log(ctx, task, 0, logPage)
 	op := operation{what: OperationBackup, task: task}
@@ -131,27 +132,30 @@ func (c *Client) backupProgress(ctx context.Context, task codec.UPID) (int, oper
 	return 0, operation{}, err
 }
 
-// Activity is a guest's power state together with the operation that works on it.
+// Activity is a guest's power state together with the operation that affects it.
 type Activity struct {
 	Guest Guest
-	// Status is what PVE lists.
+	// Status is the status that PVE reports.
 	Status GuestStatus
-	// Operation is "" for none. Task is its task, zero where only the lock shows it.
+	// Operation is "" if there is none. Task is its task, or zero if only the lock shows the
+	// operation.
 	Operation Operation
 	Task      codec.UPID
-	// Power is the guest's own state, which it has when the operation has ended: [StatusRunning],
-	// [StatusStopped], or "" for unknown.
+	// Power is the guest's own state, which it will have once the operation ends: [StatusRunning],
+	// [StatusStopped], or "" if unknown.
 	Power string
-	// Restarts is set where a backup in stop mode will start the guest if it is off at the end.
+	// Restarts is set if a backup in stop mode will start the guest when it finishes.
 	Restarts bool
-	// Unseen is set where the token may not see the operation's task.
+	// Unseen is set if the token is not allowed to see the operation's task.
 	Unseen bool
 }
 
-// Steady reports whether the guest has its own power state, and no operation is known to change it.
+// Steady reports whether the guest's own power state is known and no operation is expected to
+// change it.
 func (a Activity) Steady() bool { return a.Power != "" && !a.Restarts }
 
-// PowerOr is the guest's own state; where that is unknown the last known one, or else the listed one.
+// PowerOr returns the guest's own power state. If that is unknown, it falls back to last and then
+// to the state that PVE reports.
 func (a Activity) PowerOr(last string) string { return cmp.Or(a.Power, last, powerOf(a.Status)) }
 
 func powerOf(status GuestStatus) string {
@@ -161,7 +165,7 @@ func powerOf(status GuestStatus) string {
 	return StatusStopped
 }
 
-// String says what works on the guest, and what may follow from it.
+// String describes the operation and its possible effect on the guest.
 func (a Activity) String() string {
 	guest := NameGuest(a.Guest.GuestKind(), a.Guest.VMID, "", "")
 	switch {
@@ -172,16 +176,16 @@ func (a Activity) String() string {
 	case a.Power != "":
 		return fmt.Sprintf("a %s of %s is in progress", a.Operation, guest)
 	case a.Unseen:
-		return fmt.Sprintf("%s is locked (%s), and the %s may start it at its end; its task can be read only with Sys.Audit on /nodes/%s",
+		return fmt.Sprintf("%s is locked (%s), and the %s may start it when it finishes; reading the task requires Sys.Audit on /nodes/%s",
 			guest, a.Status.Lock, a.Operation, a.Guest.Node)
 	case a.Task.IsZero():
-		return fmt.Sprintf("%s is locked (%s), and the %s may start it at its end; if none is in progress, remove the lock with `%s unlock %d`",
+		return fmt.Sprintf("%s is locked (%s), and the %s may start it when it finishes; if none is in progress, remove the lock with `%s unlock %d`",
 			guest, a.Status.Lock, a.Operation, a.Guest.GuestKind().Tool(), a.Guest.VMID)
 	}
-	return fmt.Sprintf("a %s of %s is in progress, and may start it at its end", a.Operation, guest)
+	return fmt.Sprintf("a %s of %s is in progress and may start the guest when it finishes", a.Operation, guest)
 }
 
-// judge tells a guest's own power state from its listed one.
+// judge derives a guest's own power state from the one that PVE reports.
 func (o Operations) judge(guest Guest, status GuestStatus) Activity {
 	op := o[guest.VMID]
 	if locked := operationByLock[status.Lock]; locked != "" && locked != op.what {
@@ -200,7 +204,8 @@ func (o Operations) judge(guest Guest, status GuestStatus) Activity {
 	return a
 }
 
-// Activity reads a guest's status on its node, and what works on it: two calls while nothing does.
+// Activity reads a guest's status on its node and the operation that affects it. It makes two calls
+// if there is no operation.
 func (c *Client) Activity(ctx context.Context, guest Guest) (Activity, error) {
 	a, err := c.readActivity(ctx, guest)
 	if err != nil || a.Operation == "" || a.Power != "" {
@@ -213,7 +218,7 @@ func (c *Client) Activity(ctx context.Context, guest Guest) (Activity, error) {
 	held, err := c.View.Permissions(ctx)
 	a.Unseen = !held.SeesTasks(guest.Node)
 	if a.Status.Running() && !a.Unseen {
-		a.Power = StatusStopped // It is in prelaunch, and there is no task that would resume it.
+		a.Power = StatusStopped // It is in prelaunch, and no task will resume it.
 	}
 	return a, err
 }
@@ -230,8 +235,8 @@ func (c *Client) readActivity(ctx context.Context, guest Guest) (Activity, error
 	return operations.judge(guest, status), nil
 }
 
-// ActivityOf is [Client.Activity] for a guest in a list that was read after the operations. It
-// makes no call for one that none of them concerns.
+// ActivityOf is like [Client.Activity] for a guest from a list that was read after operations. It
+// makes no call unless an operation affects the guest.
 func (c *Client) ActivityOf(ctx context.Context, guest Guest, listed GuestStatus, operations Operations) (Activity, error) {
 	if operations.Concern(guest.VMID, listed.Lock) {
 		return c.Activity(ctx, guest)
@@ -242,12 +247,12 @@ func (c *Client) ActivityOf(ctx context.Context, guest Guest, listed GuestStatus
 // SeesTasks reports whether a node lists the tasks of other users.
 func (p Permissions) SeesTasks(node string) bool { return p.Holds("/nodes/"+node, "Sys.Audit") }
 
-// OwnPower is the power state to report of a guest whose configuration and status were read:
-// [StatusRunning] or [StatusStopped]. last is the one reported before, "" for none; it stays while
-// the guest's own is unknown.
+// OwnPower returns the power state to report for a guest whose configuration and status have been
+// read: [StatusRunning] or [StatusStopped]. last is the previously reported state, or "" if there
+// is none. It is kept while the guest's own state is unknown.
 //
-// It makes calls only for a guest with an operation's lock, and one for each node where a container
-// is off that was not off before: vzdump may be about to restart it.
+// OwnPower makes calls only for a guest that is locked by an operation, plus one per node on which
+// a container has stopped since the last read, because vzdump may be about to restart it.
 func (c *Client) OwnPower(ctx context.Context, config *guestconfig.Config, listed GuestStatus, last string) string {
 	guest := Guest{Kind: config.Kind, VMID: config.VMID, Node: config.Node}
 	if IsOperationLock(config.Lock()) {
@@ -256,7 +261,7 @@ func (c *Client) OwnPower(ctx context.Context, config *guestconfig.Config, liste
 	var operations Operations
 	if guest.Kind == guestconfig.KindContainer && !listed.Running() && last != StatusStopped && !IsOperationLock(listed.Lock) {
 		key := viewKey[Operations]{viewPlace{what: "live", node: guest.Node, id: "operations"}}
-		// Without them the listed state is the best that is known.
+		// On error, the reported state is the best information available.
 		operations, _ = shared(ctx, c.View, key, func(ctx context.Context) (Operations, error) { return c.Operations(ctx, guest.Node) })
 	}
 	a, err := c.ActivityOf(ctx, guest, listed, operations)

@@ -18,23 +18,22 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
-// AgentInterface is a network interface as the guest's agent reports it.
+// AgentInterface is a network interface as reported by the guest agent.
 type AgentInterface struct {
 	Name string
-	// MAC is in the guest's spelling, mostly lower case; it may be empty.
+	// MAC is formatted as the guest reports it, usually in lower case. It may be empty.
 	MAC string
-	// IPs are the addresses with the length of their networks' prefixes.
+	// IPs are the addresses with their prefix lengths.
 	IPs []netip.Prefix
 }
 
-// AgentPing reports nil when the guest's agent answers. PVE waits three seconds
-// for an agent that does not ([IsAgentUnavailable]).
+// AgentPing returns nil if the guest agent responds. PVE waits three seconds for an unresponsive
+// agent ([IsAgentUnavailable]).
 func (s *VMService) AgentPing(ctx context.Context, node string, vmid int) error {
 	return s.c.call(ctx, http.MethodPost, s.path(node, vmid, "agent", "ping"), nil, nil)
 }
 
-// AgentInterfaces asks the guest's agent for its network interfaces, the
-// loopback one too.
+// AgentInterfaces returns the network interfaces that the guest agent reports, including loopback.
 func (s *VMService) AgentInterfaces(ctx context.Context, node string, vmid int) ([]AgentInterface, error) {
 	var answer struct {
 		Result []struct {
@@ -53,11 +52,11 @@ func (s *VMService) AgentInterfaces(ctx context.Context, node string, vmid int) 
 	return interfaces, nil
 }
 
-// cloudInitResult is what cloud-init writes when it has come to its end, at each
-// boot: the directory is empty before.
+// cloudInitResult is the file that cloud-init writes when it finishes. Its directory is empty at
+// the start of each boot.
 const cloudInitResult = "/run/cloud-init/result.json"
 
-// CloudInitError is what cloud-init in a guest says of its failure.
+// CloudInitError contains the errors that cloud-init reported in a guest.
 type CloudInitError struct {
 	VMID   int
 	Errors []string
@@ -71,8 +70,8 @@ func (e *CloudInitError) Error() string {
 	return text
 }
 
-// CloudInitDone asks the guest's agent whether cloud-init has come to its end
-// since the guest booted. What failed there is a [*CloudInitError]. It needs
+// CloudInitDone reports, through the guest agent, whether cloud-init has finished since the guest
+// booted. Failures of cloud-init are returned as a [*CloudInitError]. It needs
 // VM.GuestAgent.FileRead (PVE 8: VM.Monitor).
 func (s *VMService) CloudInitDone(ctx context.Context, node string, vmid int) (bool, error) {
 	content, err := s.agentFile(ctx, node, vmid, cloudInitResult)
@@ -88,7 +87,7 @@ func (s *VMService) CloudInitDone(ctx context.Context, node string, vmid int) (b
 		} `json:"v1"`
 	}
 	if !json.Valid([]byte(content)) {
-		return false, nil // It is being written.
+		return false, nil // The file is still being written.
 	}
 	if err := json.Unmarshal([]byte(content), &result); err != nil {
 		return false, fmt.Errorf("%s of VM %d: %w", cloudInitResult, vmid, err)
@@ -107,19 +106,18 @@ func (s *VMService) agentFile(ctx context.Context, node string, vmid int, file s
 	return answer.Content, err
 }
 
-// ProbeTarget permits to ask a guest of ours, or one in the fence scope, through
-// its agent.
+// ProbeTarget is a permission to query the agent of a guest that is managed or in the fence scope.
 type ProbeTarget struct {
 	node   string
 	vmid   int
 	config *guestconfig.Config
 }
 
-// Config is the configuration that the gate read.
+// Config returns the configuration that the gate read.
 func (p *ProbeTarget) Config() *guestconfig.Config { return p.config }
 
-// Probe permits to ask a VM through its agent: one of ours, or one in the fence
-// scope. Every other is refused.
+// Probe grants permission to query a VM's agent. It rejects VMs that are neither managed nor in the
+// fence scope.
 func (g *Gate) Probe(ctx context.Context, vmid int) (*ProbeTarget, error) {
 	guest := Guest{Kind: guestconfig.KindVM, VMID: vmid}
 	if !slices.Contains(g.c.options.FenceScope.VMIDs, vmid) {
@@ -136,14 +134,14 @@ func (g *Gate) Probe(ctx context.Context, vmid int) (*ProbeTarget, error) {
 	return &ProbeTarget{target.config.Node, vmid, target.config}, nil
 }
 
-// unitName are the names of systemd's units; none begins with a hyphen, which
-// would make it an option.
+// unitName matches systemd unit names. A leading hyphen is excluded, because systemctl would take
+// it as an option.
 var unitName = regexp.MustCompile(`^[A-Za-z0-9_.][A-Za-z0-9_.:@\\-]*$`)
 
-// IsUnitName reports whether a text can be the name of one of systemd's units.
+// IsUnitName reports whether name is a valid systemd unit name.
 func IsUnitName(name string) bool { return len(name) <= 255 && unitName.MatchString(name) }
 
-// AgentAnswers asks a VM's agent for a sign of life.
+// AgentAnswers reports whether a VM's agent responds to a ping.
 func (s *VMService) AgentAnswers(ctx context.Context, p *ProbeTarget) (bool, error) {
 	err := s.AgentPing(ctx, p.node, p.vmid)
 	if apierrors.IsAgentUnavailable(err) {
@@ -152,12 +150,12 @@ func (s *VMService) AgentAnswers(ctx context.Context, p *ProbeTarget) (bool, err
 	return err == nil, err
 }
 
-// ServiceState asks a VM's agent for the state of one of systemd's units, as
-// `systemctl is-active` tells it: "active", "inactive", "failed", "activating" …
-// The command is fixed, its arguments are a list and no shell reads them.
+// ServiceState returns the state of a systemd unit in a VM as `systemctl is-active` prints it, such
+// as "active", "inactive", "failed" or "activating". The command is fixed, and its arguments are
+// passed to the agent as a list, without a shell.
 func (s *VMService) ServiceState(ctx context.Context, p *ProbeTarget, unit string) (string, error) {
 	if !IsUnitName(unit) {
-		return "", fmt.Errorf("%q is not the name of a unit of systemd", unit)
+		return "", fmt.Errorf("%q is not a valid systemd unit name", unit)
 	}
 	var began struct {
 		PID codec.Int `json:"pid"`
@@ -182,7 +180,7 @@ func (s *VMService) ServiceState(ctx context.Context, p *ProbeTarget, unit strin
 		case bool(status.Exited) && state != "":
 			return state, nil
 		case bool(status.Exited):
-			return "", fmt.Errorf("systemctl in VM %d ended with %d and told no state: %s", p.vmid, status.ExitCode, strings.TrimSpace(string(status.Err)))
+			return "", fmt.Errorf("systemctl in VM %d exited with code %d without reporting a state: %s", p.vmid, status.ExitCode, strings.TrimSpace(string(status.Err)))
 		}
 		if err := s.c.Clock.Sleep(ctx, firstPoll); err != nil {
 			return "", err
@@ -190,14 +188,14 @@ func (s *VMService) ServiceState(ctx context.Context, p *ProbeTarget, unit strin
 	}
 }
 
-// toldAddress is an address of an interface inside a guest.
+// toldAddress is an interface address as reported from inside a guest.
 type toldAddress struct {
 	Address string    `json:"ip-address"`
 	Prefix  codec.Int `json:"prefix"`
 }
 
-// prefixesOf reads addresses, without their zones. They are the guest's word: what is no
-// address is left out.
+// prefixesOf parses addresses and drops their zones. They come from the guest, so invalid ones are
+// skipped.
 func prefixesOf(told []toldAddress) []netip.Prefix {
 	var prefixes []netip.Prefix
 	for _, each := range told {

@@ -10,29 +10,27 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// Allocator hands out guest ids within the client's range, upward from a mark:
-// the highest id that is in use or was ever handed out here. So no id is used
-// twice while a higher one exists, and parallel creations never ask for the
-// same one. What other clients take in the meantime shows when PVE refuses the
-// clone: then the next id is tried. Templates' ids are given out again once the range has
-// come to its end, since each new version of a template takes another one.
+// Allocator allocates VMIDs in the client's range, counting up from a high-water mark: the highest
+// VMID that is in use or was ever allocated here. A VMID is therefore not reused while a higher one
+// exists, and parallel creates never request the same one. If another client takes a VMID in the
+// meantime, PVE rejects the clone and the next VMID is tried. Template VMIDs are reused once the
+// end of the range is reached, because each new version of a template takes another one.
 type Allocator struct {
 	c  *Client
 	mu sync.Mutex
-	// mark is the highest id handed out.
+	// mark is the highest VMID allocated.
 	mark int
-	// busy are the ids whose guests are being made now, ours those whose guests
-	// were made by this process, or are being made.
+	// busy contains the VMIDs of guests that are being created. ours also contains those that this
+	// process has finished creating.
 	busy, ours map[int]bool
-	// refused are the ids that somebody else has, whether the token sees the guest or not.
+	// refused contains the VMIDs of unmanaged guests, whether or not the token can see them.
 	refused map[int]bool
-	// tasks are the clones that this process began, by UPID.
+	// tasks contains the clones that this process started, by UPID.
 	tasks map[string]bool
-	// targets caches what a clone's log told, by UPID.
+	// targets caches the target VMID from each clone's log, by UPID.
 	targets map[string]int
 	ledger  *ledger
-	// scans shares the reading of the cluster among parallel creations, by the kind
-	// of guest and the node of the task.
+	// scans lets parallel creates share a read of the cluster, by guest kind and task node.
 	scans map[string]*flight[Scan]
 }
 
@@ -43,36 +41,36 @@ func newAllocator(c *Client) *Allocator {
 	}
 }
 
-// ExhaustedError says that a range has no id left above the highest one in use.
+// ExhaustedError reports that a range has no VMID left above the highest one in use.
 type ExhaustedError struct {
 	Range VMIDRange
-	// Used is how many ids of the range are in use, Highest the highest one.
+	// Used is the number of VMIDs in use in the range, and Highest the highest of them.
 	Used, Highest int
-	// Entry is the pool that reserves the highest id, where no guest has it.
+	// Entry is the pool that reserves the highest VMID, if no guest has that VMID.
 	Entry string
 }
 
 func (e *ExhaustedError) Error() string {
 	if e.Entry != "" {
-		return fmt.Sprintf("the range of guest ids %s is exhausted: only %d of its %d ids are in use, but the pool %q reserves %d, "+
-			"and ids below it are not used again while it exists", e.Range, e.Used, e.Range.Size(), e.Entry, e.Highest)
+		return fmt.Sprintf("the VMID range %s is exhausted: only %d of its %d VMIDs are in use, but the pool %q reserves %d, and lower "+
+			"VMIDs are not reused while that pool exists", e.Range, e.Used, e.Range.Size(), e.Entry, e.Highest)
 	}
-	return fmt.Sprintf("the range of guest ids %s is exhausted: %d of its %d ids are in use, the highest is %d, "+
-		"and ids below it are not used again while it exists; raise the range's end", e.Range, e.Used, e.Range.Size(), e.Highest)
+	return fmt.Sprintf("the VMID range %s is exhausted: %d of its %d VMIDs are in use, the highest is %d, and lower VMIDs are not "+
+		"reused while that guest exists; raise the upper end of the range", e.Range, e.Used, e.Range.Size(), e.Highest)
 }
 
-// TakenError says that the configured id is somebody else's.
+// TakenError reports that the configured VMID belongs to another guest.
 type TakenError struct {
 	VMID   int
 	Detail string
 }
 
 func (e *TakenError) Error() string {
-	return fmt.Sprintf("guest id %d is taken, and what has it is not adopted (%s)", e.VMID, e.Detail)
+	return fmt.Sprintf("VMID %d is already in use, and the existing guest is not adopted (%s)", e.VMID, e.Detail)
 }
 
-// Room returns an [*ExhaustedError] if not even one more id can be had, as far
-// as the shared view of the cluster knows.
+// Room returns an [*ExhaustedError] if no VMID is available according to the shared view of the
+// cluster.
 func (a *Allocator) Room(ctx context.Context) error {
 	found, err := a.c.View.Census(ctx)
 	if err != nil {
@@ -85,9 +83,9 @@ func (a *Allocator) Room(ctx context.Context) error {
 	return nil
 }
 
-// Skipped tells how many free ids are not given out any more once a guest has an id that its
-// configuration names, and how many are left above it: the mark follows whatever is in the
-// range, since nobody can tell later which of its ids were in use.
+// Skipped returns how many free VMIDs can no longer be allocated once a guest has the explicitly
+// configured vmid, and how many remain above it. The mark follows every guest in the range, because
+// there is no way to tell later which VMIDs were once in use.
 func (a *Allocator) Skipped(ctx context.Context, vmid int) (skipped, left int, err error) {
 	found, err := a.c.View.Census(ctx)
 	if err != nil || a.c.ofTemplates {
@@ -98,8 +96,8 @@ func (a *Allocator) Skipped(ctx context.Context, vmid int) (skipped, left int, e
 	return max(bounds.above(mark)-bounds.above(vmid-1), 0), bounds.above(vmid), nil
 }
 
-// exhausted tells what stands at the end of the range: a guest, or an entry of the
-// ledger.
+// exhausted builds the error, naming what occupies the end of the range: a guest or a reservation
+// pool.
 func (a *Allocator) exhausted(found Census, used, last int) *ExhaustedError {
 	err := &ExhaustedError{Range: a.c.options.VMIDRange, Used: used, Highest: last}
 	if !found.has(last) && slices.Contains(found.reserved, last) {
@@ -108,9 +106,9 @@ func (a *Allocator) exhausted(found Census, used, last int) *ExhaustedError {
 	return err
 }
 
-// Take reserves the id that the configuration names, or else, with 0, the next one, in the
-// ledger too. What it learns of the ledger it notes in found. unseen says that an id was
-// taken which is in no list, so that the token does not see all guests.
+// Take reserves the configured vmid or, if it is 0, the next free one, both in this process and in
+// the cluster. It updates found with the reservations that it reads. unseen means that an unlisted
+// VMID turned out to be in use, so the token does not see all guests.
 func (a *Allocator) Take(ctx context.Context, vmid int, found *Census, unseen bool) (int, error) {
 	if vmid != 0 {
 		if err := a.reserve(vmid); err != nil {
@@ -130,9 +128,9 @@ func (a *Allocator) Take(ctx context.Context, vmid int, found *Census, unseen bo
 	}
 }
 
-// book picks an id and books it. The lists of the cluster suffice at first: whether an id
-// is free only PVE can tell, when it makes the guest. After it said no, ids that are in use
-// unseen are skipped with a cheaper call.
+// book picks a VMID and reserves it. At first it relies on the cluster's lists, since only the
+// create call can prove that a VMID is free. Once PVE has rejected one, VMIDs of hidden guests are
+// skipped with a cheaper call.
 func (a *Allocator) book(ctx context.Context, found *Census, unseen bool) (vmid int, booked bool, _ error) {
 	known, done, err := a.ledger.begin(ctx, found.reserved)
 	if err != nil {
@@ -155,10 +153,10 @@ func (a *Allocator) book(ctx context.Context, found *Census, unseen bool) (vmid 
 	return vmid, booked, err
 }
 
-// Tidy deletes entries of the ledger that are not needed any more.
+// Tidy deletes reservation pools that are no longer needed.
 func (a *Allocator) Tidy(ctx context.Context) { a.ledger.tidy(ctx) }
 
-// use counts the ids in use, and finds the mark.
+// use counts the VMIDs in use and finds the mark.
 func (a *Allocator) use(found Census) (used, mark int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -180,7 +178,7 @@ func (a *Allocator) use(found Census) (used, mark int) {
 	return len(taken), mark
 }
 
-// next reserves the next id above everything in use.
+// next reserves the next VMID above all that are in use.
 func (a *Allocator) next(found Census) (int, error) {
 	bounds := a.c.options.VMIDRange
 	used, mark := a.use(found)
@@ -198,7 +196,7 @@ func (a *Allocator) next(found Census) (int, error) {
 	return vmid, nil
 }
 
-// lowest is the lowest id that is not in use, or the one above the range.
+// lowest returns the lowest unused VMID, or the one just above the range if all are in use.
 func (a *Allocator) lowest(found Census) int {
 	bounds := a.c.options.VMIDRange
 	vmid := bounds.after(0)
@@ -208,7 +206,7 @@ func (a *Allocator) lowest(found Census) int {
 	return vmid
 }
 
-// nextFree reserves the next id that no guest has, visible to the token or not.
+// nextFree reserves the next VMID that no guest has, including guests hidden from the token.
 func (a *Allocator) nextFree(ctx context.Context, found Census) (int, error) {
 	for {
 		vmid, err := a.next(found)
@@ -227,12 +225,12 @@ func (a *Allocator) nextFree(ctx context.Context, found Census) (int, error) {
 	}
 }
 
-// reserve reserves an id that the configuration names.
+// reserve reserves an explicitly configured VMID.
 func (a *Allocator) reserve(vmid int) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.busy[vmid] {
-		return &TakenError{VMID: vmid, Detail: "this run is creating another guest with it"}
+		return &TakenError{VMID: vmid, Detail: "this run is creating another guest with that VMID"}
 	}
 	a.hold(vmid)
 	return nil
@@ -243,14 +241,14 @@ func (a *Allocator) hold(vmid int) {
 	a.mark = max(a.mark, vmid)
 }
 
-// Release ends the reservation of an id whose guest was made, or may be there.
+// Release ends the reservation of a VMID whose guest was created or may exist.
 func (a *Allocator) Release(vmid int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	delete(a.busy, vmid)
 }
 
-// Forget ends the reservation of an id that is not used after all.
+// Forget ends the reservation of a VMID that was not used.
 func (a *Allocator) Forget(vmid int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -258,7 +256,8 @@ func (a *Allocator) Forget(vmid int) {
 	delete(a.ours, vmid)
 }
 
-// Refuse ends the reservation of an id that somebody else has. It is not given out again.
+// Refuse ends the reservation of a VMID that belongs to an unmanaged guest. The VMID is not
+// allocated again.
 func (a *Allocator) Refuse(vmid int) {
 	a.Forget(vmid)
 	a.mu.Lock()
@@ -266,21 +265,21 @@ func (a *Allocator) Refuse(vmid int) {
 	a.refused[vmid] = true
 }
 
-// Retire keeps the id of a guest that this process has destroyed from being given out again.
+// Retire prevents the VMID of a guest that this process destroyed from being allocated again.
 func (a *Allocator) Retire(vmid int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.refused[vmid], a.mark = true, max(a.mark, vmid)
 }
 
-// IsOurs reports whether this process made the guest, or is making it.
+// IsOurs reports whether this process created the guest or is creating it.
 func (a *Allocator) IsOurs(vmid int) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.ours[vmid]
 }
 
-// Began remembers a clone of this process.
+// Began records a clone that this process started.
 func (a *Allocator) Began(upid codec.UPID) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

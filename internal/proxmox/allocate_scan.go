@@ -12,27 +12,26 @@ import (
 )
 
 var (
-	// textCloneTarget is the first line of a clone's log: its UPID names the
-	// source only.
+	// textCloneTarget matches the first line of a clone's log. The clone's UPID names only the
+	// source.
 	textCloneTarget = regexp.MustCompile(`^creating a clone of (?:VM|container) \d+ with ID (\d+)$`)
-	// textCloneVolume is what the storage says of a new volume. PVE 8 tells of no
-	// target before that, and nothing where the storage is silent (ZFS, Ceph).
+	// textCloneVolume matches the storage's log line for a new volume. PVE 8 does not log the
+	// target before that line, and not at all on storages that log nothing (ZFS, Ceph).
 	textCloneVolume = regexp.MustCompile(`^(?:Formatting '.*/|\s*Logical volume ")vm-(\d+)-`)
 )
 
-// Scan is what a creation has to know of the cluster before it begins.
+// Scan is the cluster state that a create needs before it starts.
 type Scan struct {
-	// Cloning are the ids that running clones of other processes make, as far as
-	// the token may see them: its own always. 0 stands for one whose log does not
-	// say yet.
+	// Cloning contains the target VMIDs of clones that other processes are running, as far as the
+	// token can see them. A token always sees its own tasks. 0 represents a clone that has not
+	// logged its target yet.
 	Cloning map[int]bool
 	Census
 }
 
-// Scan reads the clones that run on the template's node and then the guests of
-// the cluster: in this order, so that a clone which ends in between shows as a
-// guest. Parallel creations share it, but never one that was begun before they
-// asked.
+// Scan reads the clones running on the template's node and then the cluster's guests. In this
+// order, a clone that ends in between shows up as a guest. Parallel creates share a scan, but never
+// one that started before their call.
 func (a *Allocator) Scan(ctx context.Context, node string, kind guestconfig.Kind) (Scan, error) {
 	a.mu.Lock()
 	key := string(kind) + " on " + node
@@ -52,7 +51,7 @@ func (a *Allocator) Scan(ctx context.Context, node string, kind guestconfig.Kind
 	})
 }
 
-// underway finds the ids that running tasks of other processes make.
+// underway returns the VMIDs that running tasks of other processes are creating.
 func (a *Allocator) underway(ctx context.Context, node string, kind guestconfig.Kind) (map[int]bool, error) {
 	running, err := a.c.Tasks.Running(ctx, node, "")
 	if err != nil {
@@ -74,8 +73,8 @@ func (a *Allocator) underway(ctx context.Context, node string, kind guestconfig.
 	return targets, nil
 }
 
-// IsBusy reports whether a clone to the id, its migration or its destruction runs on the
-// node, whoever began it. A clone whose log does not say yet may be it.
+// IsBusy reports whether a task on the node is creating, migrating or destroying the guest, no
+// matter who started it. A clone that has not logged its target yet counts as a match.
 func (a *Allocator) IsBusy(ctx context.Context, node string, vmid int) (bool, error) {
 	running, err := a.c.Tasks.Running(ctx, node, "")
 	if err != nil {
@@ -100,7 +99,7 @@ func (a *Allocator) IsBusy(ctx context.Context, node string, vmid int) (bool, er
 	return false, nil
 }
 
-// The types of the tasks that make guests.
+// The types of tasks that create guests.
 const (
 	taskClone            = "qmclone"
 	taskCloneContainer   = "vzclone"
@@ -115,7 +114,7 @@ var makers = map[guestconfig.Kind][]string{
 	guestconfig.KindContainer: {taskCloneContainer, taskCreateContainer, taskRestoreContainer},
 }
 
-// target finds the id that a task makes, 0 while a clone's log does not say.
+// target returns the VMID that a task creates, or 0 if a clone has not logged it yet.
 func (a *Allocator) target(ctx context.Context, upid codec.UPID) (int, error) {
 	if upid.Type != taskClone && upid.Type != taskCloneContainer {
 		return strconv.Atoi(upid.ID)
@@ -128,7 +127,7 @@ func (a *Allocator) target(ctx context.Context, upid codec.UPID) (int, error) {
 	}
 	lines, _, err := a.c.Tasks.Log(ctx, upid, 0, 10)
 	if err != nil {
-		return 0, fmt.Errorf("read which guest the running clone %s makes: %w", upid, err)
+		return 0, fmt.Errorf("read the target VMID of the running clone %s: %w", upid, err)
 	}
 	if vmid = cloneTarget(lines); vmid != 0 {
 		a.mu.Lock()
@@ -138,7 +137,7 @@ func (a *Allocator) target(ctx context.Context, upid codec.UPID) (int, error) {
 	return vmid, nil
 }
 
-// cloneTarget is the id that the first lines of a clone's log tell of, 0 for none.
+// cloneTarget returns the target VMID from the first lines of a clone's log, or 0 if there is none.
 func cloneTarget(lines []string) int {
 	for _, line := range lines {
 		for _, pattern := range []*regexp.Regexp{textCloneTarget, textCloneVolume} {

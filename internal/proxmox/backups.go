@@ -12,8 +12,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Backups lists the finished backups on a storage: those of one guest, or with vmid 0 all. PVE
-// passes the vmid on to a Proxmox Backup Server, whose whole list may take longer than PVE waits.
+// Backups lists the finished backups of one guest on a storage, or of all guests if vmid is 0. PVE
+// passes the VMID on to a Proxmox Backup Server, where listing everything can exceed PVE's timeout.
 func (s *StorageService) Backups(ctx context.Context, node, storage string, vmid int) ([]Volume, error) {
 	query := url.Values{"content": {"backup"}}
 	if vmid != 0 {
@@ -22,7 +22,8 @@ func (s *StorageService) Backups(ctx context.Context, node, storage string, vmid
 	var backups []Volume
 	err := s.c.get(ctx, at("nodes", node, "storage", storage, "content"), query, &backups)
 	return slices.DeleteFunc(backups, func(v Volume) bool {
-		// The server lists a backup from its start, without a size, for which PVE writes 1.
+		// The server lists a backup as soon as it starts, without a size. PVE reports that size as
+		// 1.
 		unfinished := strings.HasPrefix(v.Format, "pbs-") && v.Size <= 1
 		return unfinished || vmid != 0 && int(v.VMID) != vmid
 	}), err
@@ -31,16 +32,16 @@ func (s *StorageService) Backups(ctx context.Context, node, storage string, vmid
 // backupSnapshot is the snapshot that a container has while it is backed up.
 const backupSnapshot = "vzdump"
 
-// RollbackBlock is why a guest cannot be rolled back to a snapshot: the storage of a volume rolls
-// back to the most recent snapshot only.
+// RollbackBlock describes why a guest cannot be rolled back to a snapshot: a volume's storage can
+// roll back only to the most recent one.
 type RollbackBlock struct {
 	Volume string
-	// Newer are the snapshots that are in the way.
+	// Newer lists the snapshots that block the rollback.
 	Newer []string
 }
 
-// RollbackBlock finds what blocks a rollback to a snapshot, one of all that the guest has. Its
-// Volume is "" where nothing does.
+// RollbackBlock returns what blocks a rollback to the named snapshot, given all of the guest's
+// snapshots. The result's Volume is "" if nothing does.
 func (s *GuestService) RollbackBlock(ctx context.Context, config *guestconfig.Config, all []Snapshot, name string) (RollbackBlock, error) {
 	i := slices.IndexFunc(all, func(each Snapshot) bool { return each.Name == name })
 	if i < 0 || config.Get("parent") == name {
@@ -68,8 +69,8 @@ func (s *GuestService) RollbackBlock(ctx context.Context, config *guestconfig.Co
 	return RollbackBlock{}, err
 }
 
-// withLinearSnapshots are the storages that roll back to the most recent snapshot only: ZFS, and
-// those that keep snapshots as volume chains.
+// withLinearSnapshots returns the storages that can roll back only to the most recent snapshot:
+// ZFS, and those that store snapshots as volume chains.
 func (s *StorageService) withLinearSnapshots(ctx context.Context) (map[string]bool, error) {
 	var configs []struct {
 		Storage string     `json:"storage"`

@@ -10,17 +10,17 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
-// Census is what the cluster's own list tells: who is there, which ids are
-// reserved, and which storages can be used where.
+// Census is the cluster's resource list: the guests, the reserved VMIDs, and the storages available
+// on each node.
 type Census struct {
-	// Guests are those that the token may see.
+	// Guests are the guests that the token can see.
 	Guests []Resource
-	// places are where guests are in the list, by vmid.
+	// places maps VMIDs to indexes in Guests.
 	places   map[int]int
 	reserved []int
-	// pools are those that the token may see.
+	// pools are the pools that the token can see.
 	pools map[string]bool
-	// storages are the kinds of content of those that their nodes reach.
+	// storages maps each available storage of a node to its content types.
 	storages map[nodeStorage]string
 }
 
@@ -30,19 +30,19 @@ func (c Census) has(vmid int) bool {
 	return listed
 }
 
-// nodeStorage is a storage as one node has it.
+// nodeStorage identifies a storage on one node.
 type nodeStorage struct{ node, storage string }
 
-// storageAvailable is the status of a storage of which its node told the cluster
-// in the last five minutes: pvestatd tells of active ones only.
+// storageAvailable is the status of a storage that its node reported to the cluster in the last
+// five minutes. pvestatd reports only active storages.
 const storageAvailable = "available"
 
-// statusUnknown is the status of a guest of which nobody can tell. PVE goes on for
-// minutes with what a node told of its guests before it went offline.
+// statusUnknown is the status of a guest whose state cannot be determined. For several minutes
+// after a node goes offline, PVE keeps listing the statuses that it last reported.
 const statusUnknown = "unknown"
 
-// census lists what the token may see, and the ledger's entries: PVE lists pools
-// only where no kind is asked for.
+// census lists the resources that the token can see, including reservation pools. PVE lists pools
+// only if the request has no type filter.
 func (c *Client) census(ctx context.Context) (Census, error) {
 	resources, err := c.Cluster.Resources(ctx, "")
 	if err != nil {
@@ -76,15 +76,16 @@ func (c *Client) census(ctx context.Context) (Census, error) {
 	slices.Sort(found.reserved)
 	nodes.addUnlisted(found.Guests)
 	if !wire.IsProving(ctx) && !nodes.mostOnline() {
-		// The node that answered may be cut off: this takes one that has quorum.
+		// The responding node may be cut off from the cluster, so repeat the read on a quorate
+		// node.
 		return c.census(c.Proving(ctx))
 	}
 	return found, nil
 }
 
-// Offers reports whether the cluster's list says that a node reaches a storage,
-// enabled there and open to a kind of content. That may be five minutes old; no
-// means that only the node itself can tell, by [View.Storages].
+// Offers reports whether, according to the cluster's resource list, a storage is enabled and
+// reachable on a node and accepts a content type. The list may be five minutes old. If Offers
+// returns false, only the node itself can tell: see [View.Storages].
 func (v *View) Offers(ctx context.Context, node, storage, content string) bool {
 	found, err := v.Census(ctx)
 	contents, available := found.storages[nodeStorage{node, storage}]

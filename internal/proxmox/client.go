@@ -1,11 +1,11 @@
-// Package proxmox is a client of the Proxmox VE (PVE) REST API, 8.4 and 9.x.
+// Package proxmox is a client for the Proxmox VE (PVE) REST API, versions 8.4 and 9.x.
 //
-// One [Client] carries one connection to one cluster; its services are its
-// fields. Reads may be called freely. A guest that exists can be changed only
-// with a permission that the [Gate] granted after it had read the guest's
-// marker: the methods' parameters say so, so that nothing else compiles.
+// A [Client] connects to one cluster and exposes its services as fields. Reads are unrestricted.
+// Changing an existing guest requires a permission, which the [Gate] grants after reading the
+// guest's marker. The methods take that permission as a parameter, so code that skips the gate does
+// not compile.
 //
-// The package knows PVE and no Terraform.
+// The package does not depend on Terraform.
 package proxmox
 
 import (
@@ -28,39 +28,39 @@ type Client struct {
 	Cluster *ClusterService
 	Nodes   *NodeService
 	VMs     *VMService
-	// Containers are the other kind of guests.
+	// Containers manages LXC containers.
 	Containers *ContainerService
 	Storage    *StorageService
 	Access     *AccessService
 	Pools      *PoolService
 	Tasks      *TaskService
-	// Objects are cluster and node objects: pools, users, rules, storages …
+	// Objects manages cluster and node objects, such as pools, users, rules and storages.
 	Objects *ObjectService
-	// Firewall is that of guests, nodes and the cluster.
+	// Firewall manages the firewalls of guests, nodes and the cluster.
 	Firewall *FirewallService
-	// HA is the cluster's HA manager, Replication its replication jobs.
+	// HA manages the cluster's HA resources, and Replication its replication jobs.
 	HA          *HAService
 	Replication *ReplicationService
-	// View is the shared, cached picture of the cluster.
+	// View is the shared cache of cluster state.
 	View *View
-	// Gate grants the permissions that mutations of guests need.
+	// Gate grants the permissions required to change guests.
 	Gate *Gate
-	// IDs allocates guest ids.
+	// IDs allocates VMIDs.
 	IDs *Allocator
 
-	// Clock is the connection's.
+	// Clock is the connection's clock.
 	Clock Clock
 
 	options Options
-	// ofTemplates is set where the guests of ours are templates.
+	// ofTemplates is set if the guests that this client manages are templates.
 	ofTemplates bool
 	limits      *limiter.Limiter
 	wire        *wire.Client
 	learnt      *learnt
 }
 
-// New checks the options and builds a client. It makes no request. All
-// problems are returned at once, joined, each an [*OptionError].
+// New validates the options and builds a client without sending a request. All problems are
+// returned together as joined [*OptionError] values.
 func New(o Options) (*Client, error) {
 	o.Limits.Requests = cmp.Or(o.Limits.Requests, defaultRequests)
 	c := &Client{options: o, limits: limiter.New(o.Limits), learnt: &learnt{}}
@@ -76,8 +76,8 @@ func New(o Options) (*Client, error) {
 	return c, nil
 }
 
-// Templates is the client for templates: it makes, changes and destroys them in the
-// range that the options have for them, and shares all else with c.
+// Templates returns a client that creates, changes and destroys templates in the configured
+// template range. It shares everything else with c.
 func (c *Client) Templates() *Client {
 	t := &Client{Clock: c.Clock, View: c.View, options: c.options, limits: c.limits, wire: c.wire, learnt: c.learnt, ofTemplates: true}
 	t.options.VMIDRange, t.options.LedgerPool = c.options.TemplateRange, ""
@@ -85,11 +85,11 @@ func (c *Client) Templates() *Client {
 	return t
 }
 
-// OfTemplates reports whether the client is one for templates. For any other a template is
-// never a guest of ours.
+// OfTemplates reports whether the client manages templates. Other clients never treat a template as
+// a managed guest.
 func (c *Client) OfTemplates() bool { return c.ofTemplates }
 
-// serve makes the services, the gate and the ids.
+// serve initializes the services, the gate and the allocator.
 func (c *Client) serve() {
 	c.Cluster = &ClusterService{c: c}
 	c.Nodes = &NodeService{c: c}
@@ -107,7 +107,7 @@ func (c *Client) serve() {
 	c.IDs = newAllocator(c)
 }
 
-// at makes the path of a call, which nothing else does.
+// at builds the path of a call. All paths are built here.
 func at(segments ...string) wire.Route { return wire.At(segments...) }
 
 // get reads path into out.
@@ -115,24 +115,24 @@ func (c *Client) get(ctx context.Context, path wire.Route, query url.Values, out
 	return c.wire.Get(ctx, path, query, out)
 }
 
-// call makes a request and decodes the answer's data into out, unless that is nil.
+// call sends a request and decodes the response's data into out, unless out is nil.
 func (c *Client) call(ctx context.Context, method string, path wire.Route, params url.Values, out any) error {
 	return c.wire.Call(ctx, method, path, params, out)
 }
 
-// startTask makes a request that PVE answers with the id of a task.
+// startTask sends a request to which PVE responds with a task ID.
 func (c *Client) startTask(ctx context.Context, method string, path wire.Route, params url.Values) (codec.UPID, error) {
 	return c.wire.StartTask(ctx, method, path, params)
 }
 
-// Retry calls try until it says not to do so again, and returns its last error. The pauses
-// in between grow. When the context ends in one of them, the error is both.
+// Retry calls try, with growing delays, until it returns false, and returns its last error. If the
+// context ends during a delay, the result wraps both errors.
 func (c *Client) Retry(ctx context.Context, try func() (again bool, err error)) error {
 	return c.wire.Retry(ctx, try)
 }
 
-// CheckSignIn asks once whether PVE is who it should be and accepts the credentials.
-// That nobody answers is for the next call to tell.
+// CheckSignIn sends one request to verify PVE's certificate and the credentials. An unreachable
+// endpoint is not an error here; the next call reports it.
 func (c *Client) CheckSignIn(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, signInTimeout)
 	defer cancel()
@@ -147,28 +147,27 @@ func (c *Client) CheckSignIn(ctx context.Context) error {
 	return err
 }
 
-// signInTimeout bounds the question of [Client.CheckSignIn]. PVE takes three seconds to
-// refuse a token.
+// signInTimeout is the timeout of [Client.CheckSignIn]. PVE takes three seconds to reject a token.
 const signInTimeout = 10 * time.Second
 
-// VMIDRange is the range that the client was given.
+// VMIDRange returns the client's VMID range.
 func (c *Client) VMIDRange() VMIDRange { return c.options.VMIDRange }
 
-// Limits are the bounds of what runs at once.
+// Limits returns the concurrency limits.
 func (c *Client) Limits() limiter.Limits { return c.options.Limits }
 
-// FenceScope is what the client may fence though it is not ours.
+// FenceScope returns the unmanaged targets that the client may fence.
 func (c *Client) FenceScope() FenceScope { return c.options.FenceScope }
 
 // rootUser is the user for whom PVE checks no privileges.
 const rootUser = "root@pam"
 
-// IsRoot reports whether the client signs in as root@pam with a password. PVE
-// reserves some settings to it, and refuses them even to a token of root.
+// IsRoot reports whether the client logs in as root@pam with a password. PVE restricts some
+// settings to that login, and rejects them even from root's tokens.
 func (c *Client) IsRoot() bool { return c.options.Username == rootUser }
 
-// Caller is the user as whom the client acts, and the full id of the token by which it signs
-// in, "" for a password.
+// Caller returns the user that the client acts as and the full ID of its token, which is "" for
+// password authentication.
 func (c *Client) Caller() (user, token string) {
 	user, _, _ = strings.Cut(c.options.TokenID+c.options.Username, "!")
 	return user, c.options.TokenID
@@ -181,23 +180,22 @@ func setGiven(params url.Values, name, value string) {
 	}
 }
 
-// Heavy does a heavy task, such as the making of a guest, as soon as there is room for it
-// where it works.
+// Heavy runs a heavy task, such as creating a guest, as soon as the limit for its site allows.
 func (c *Client) Heavy(ctx context.Context, at limiter.Site, task func(context.Context) error) error {
 	return c.limits.Run(ctx, at, task)
 }
 
-// Trust is how the client verifies the certificates of nodes.
+// Trust is the way the client verifies node certificates.
 type Trust int
 
 const (
-	// TrustSystem accepts the authorities of the operating system.
+	// TrustSystem accepts the operating system's CAs.
 	TrustSystem Trust = iota
-	// TrustCA accepts the configured authorities, and no others.
+	// TrustCA accepts only the configured CAs.
 	TrustCA
 	// TrustFingerprint accepts the pinned certificates.
 	TrustFingerprint
-	// TrustAny verifies nothing.
+	// TrustAny skips verification.
 	TrustAny
 )
 
@@ -214,8 +212,9 @@ func (c *Client) Trust() Trust {
 	return TrustSystem
 }
 
-// VerifyCertificate returns the error that the client would get if its first endpoint showed a
-// chain, which begins with the node's own certificate and is not empty. It makes no call.
+// VerifyCertificate returns the error that the client would get if its first endpoint presented
+// chain. The chain must not be empty, and starts with the node's own certificate. No request is
+// sent.
 func (c *Client) VerifyCertificate(chain []*x509.Certificate) error {
 	return c.wire.VerifyCertificate(chain, c.EndpointName())
 }

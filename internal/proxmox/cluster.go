@@ -16,10 +16,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
-// ClusterService reads what concerns the whole cluster.
+// ClusterService reads cluster-wide information.
 type ClusterService struct{ c *Client }
 
-// Version is PVE's version.
+// Version is a PVE version.
 type Version struct {
 	Major, Minor, Patch int
 	// Release is what PVE calls "release", for instance "9.2".
@@ -34,7 +34,7 @@ var versionPattern = regexp.MustCompile(`^(\d{1,4})\.(\d{1,4})(?:\.(\d{1,4}))?(?
 func ParseVersion(s string) (Version, error) {
 	parts := versionPattern.FindStringSubmatch(s)
 	if parts == nil {
-		return Version{}, fmt.Errorf("%.100q is not a version of PVE", s)
+		return Version{}, fmt.Errorf("%.100q is not a valid PVE version", s)
 	}
 	v := Version{raw: s, Release: parts[1] + "." + parts[2]}
 	for i, number := range []*int{&v.Major, &v.Minor, &v.Patch} {
@@ -43,7 +43,7 @@ func ParseVersion(s string) (Version, error) {
 		}
 		n, err := strconv.Atoi(parts[i+1])
 		if err != nil {
-			return Version{}, fmt.Errorf("%.100q is not a version of PVE: %w", s, err)
+			return Version{}, fmt.Errorf("%.100q is not a valid PVE version: %w", s, err)
 		}
 		*number = n
 	}
@@ -57,15 +57,15 @@ func (v Version) AtLeast(major, minor int) bool {
 
 func (v Version) String() string { return v.raw }
 
-// ClusterStatus is the membership of the cluster. Name is empty for a node that
-// is in none, and then it counts as quorate.
+// ClusterStatus is the cluster's membership. For a standalone node, Name is empty and Quorate is
+// true.
 type ClusterStatus struct {
 	Name    string
 	Quorate bool
 	Nodes   []ClusterNode
 }
 
-// ClusterNode is a member. Local marks the node that answered.
+// ClusterNode is a cluster member. Local marks the node that responded.
 type ClusterNode struct {
 	Name   string
 	IP     string
@@ -73,11 +73,10 @@ type ClusterNode struct {
 	Local  bool
 }
 
-// standalonePrefix begins the identity of a node that is in no cluster.
+// standalonePrefix is the prefix of a standalone node's identity.
 const standalonePrefix = "standalone:"
 
-// Identity is the cluster's name, or "standalone:<node>" for a node that is in
-// no cluster.
+// Identity returns the cluster's name, or "standalone:<node>" for a standalone node.
 func (s ClusterStatus) Identity() string {
 	if s.Name != "" {
 		return s.Name
@@ -90,8 +89,8 @@ func (s ClusterStatus) Identity() string {
 	return ""
 }
 
-// Is reports whether the cluster is the one of that identity. A node that was
-// alone and then joined a cluster is still itself.
+// Is reports whether the cluster has the given identity. A standalone node's identity still matches
+// after the node joins a cluster.
 func (s ClusterStatus) Is(identity string) bool {
 	if s.Identity() == identity {
 		return true
@@ -108,7 +107,7 @@ func (s ClusterStatus) Is(identity string) bool {
 	return false
 }
 
-// UnmarshalJSON reads PVE's list, in which cluster and nodes stand side by side.
+// UnmarshalJSON decodes PVE's list, which mixes the cluster's entry with those of the nodes.
 func (s *ClusterStatus) UnmarshalJSON(data []byte) error {
 	var entries []struct {
 		Type    string     `json:"type"`
@@ -132,8 +131,8 @@ func (s *ClusterStatus) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// TagsKeepCase reports whether the cluster's tag-style is case-sensitive. Otherwise PVE
-// writes tags in lower case. Whoever has signed in may ask.
+// TagsKeepCase reports whether the cluster's tag-style is case-sensitive. Otherwise PVE stores tags
+// in lower case. Any authenticated user may read this.
 func (s *ClusterService) TagsKeepCase(ctx context.Context) (bool, error) {
 	var options struct {
 		TagStyle struct {
@@ -144,8 +143,8 @@ func (s *ClusterService) TagsKeepCase(ctx context.Context) (bool, error) {
 	return bool(options.TagStyle.CaseSensitive), err
 }
 
-// Resource is an entry of /cluster/resources. It is what pvestatd last
-// broadcast, up to about ten seconds old: a new guest may lack its name.
+// Resource is an entry of /cluster/resources. It reflects pvestatd's last broadcast, which can be
+// about ten seconds old, so a new guest may have no name yet.
 type Resource struct {
 	// Type is "qemu", "lxc", "storage", "node" or "sdn".
 	Type string `json:"type"`
@@ -172,16 +171,16 @@ type Resource struct {
 	Disk   codec.Int   `json:"disk"`
 }
 
-// versionKey is the version's, which is read once per client.
+// versionKey is the cache key of the version, which is read once per client.
 var versionKey = viewKey[Version]{viewPlace{what: "version", life: math.MaxInt64}}
 
-// Version reads the version of the node that answers, once per client.
+// Version returns the version of the responding node. It is read once per client.
 func (s *ClusterService) Version(ctx context.Context) (Version, error) {
 	return shared(ctx, s.c.View, versionKey, func(ctx context.Context) (Version, error) { return s.c.version(ctx, at("version")) })
 }
 
-// keepVersion takes the version out of an answer to the same question that is there
-// already. What cannot be read is asked for again when it is wanted.
+// keepVersion caches the version from a response that the client already has. If it cannot be
+// parsed, it is requested again when needed.
 func (s *ClusterService) keepVersion(answer versionAnswer) {
 	if version, err := answer.parse(); err == nil {
 		keep(s.c.View, versionKey, version)
@@ -210,22 +209,22 @@ func (c *Client) version(ctx context.Context, path wire.Route) (Version, error) 
 	return answer.parse()
 }
 
-// Status reads the membership; it needs Sys.Audit on /.
+// Status reads the cluster's membership. It needs Sys.Audit on /.
 func (s *ClusterService) Status(ctx context.Context) (ClusterStatus, error) {
 	var status ClusterStatus
 	err := s.c.get(ctx, at("cluster", "status"), nil, &status)
 	return status, err
 }
 
-// Identity is the cluster's name, or "standalone:<node>" for a node that is in
-// no cluster. It needs Sys.Audit on /.
+// Identity returns the cluster's name, or "standalone:<node>" for a standalone node. It needs
+// Sys.Audit on /.
 func (s *ClusterService) Identity(ctx context.Context) (string, error) {
 	status, err := s.Status(ctx)
 	return status.Identity(), err
 }
 
-// Resources lists what the token may see, of one kind ("vm", "node",
-// "storage", "sdn") or, with "", of all.
+// Resources lists the resources that the token can see, of one kind ("vm", "node", "storage",
+// "sdn") or, if kind is "", of all kinds.
 func (s *ClusterService) Resources(ctx context.Context, kind string) ([]Resource, error) {
 	query := url.Values{}
 	setGiven(query, "type", kind)
@@ -234,9 +233,8 @@ func (s *ClusterService) Resources(ctx context.Context, kind string) ([]Resource
 	return resources, err
 }
 
-// VMIDFree reports whether no guest has the id, in the whole cluster. It needs
-// no privilege and so is the one proof of a guest's absence: a 403 or a missing
-// list entry prove nothing.
+// VMIDFree reports whether no guest in the cluster has the VMID. It needs no privilege, which makes
+// it the only proof that a guest does not exist: a 403 or a missing list entry proves nothing.
 func (s *ClusterService) VMIDFree(ctx context.Context, vmid int) (bool, error) {
 	query := url.Values{"vmid": {strconv.Itoa(vmid)}}
 	err := s.c.get(s.c.Proving(ctx), at("cluster", "nextid"), query, nil)
@@ -246,8 +244,8 @@ func (s *ClusterService) VMIDFree(ctx context.Context, vmid int) (bool, error) {
 	return err == nil, err
 }
 
-// WithoutBackupJob lists the guests that no backup job is about, enabled or not. It needs
-// Sys.Audit on "/"; guests that the token may not read are left out.
+// WithoutBackupJob lists the guests that no backup job covers, whether enabled or not. It needs
+// Sys.Audit on "/", and omits guests that the token cannot read.
 func (s *ClusterService) WithoutBackupJob(ctx context.Context) ([]int, error) {
 	var guests []struct {
 		VMID codec.Int `json:"vmid"`

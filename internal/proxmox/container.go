@@ -16,16 +16,16 @@ import (
 // ContainerService reads and changes containers.
 type ContainerService struct{ GuestService }
 
-// CreateRequest asks for a new container, unpacked from a template.
+// CreateRequest describes a new container to be unpacked from a template.
 type CreateRequest struct {
 	Node string
 	VMID int
-	// Template is a volume of the content "vztmpl".
+	// Template is a volume with the content type "vztmpl".
 	Template string
-	// Settings are configuration keys, among them "rootfs" and the description.
+	// Settings are configuration keys, including "rootfs" and the description.
 	Settings map[string]string
-	// Password is root's inside the container, SSHKeys are public keys for it; both
-	// may be empty, and PVE keeps neither in the configuration.
+	// Password and SSHKeys are root's password and public keys inside the container. Both are
+	// optional, and PVE stores neither in the configuration.
 	Password string
 	SSHKeys  []string
 	// Privileged containers need the privilege Sys.Modify on "/".
@@ -33,9 +33,9 @@ type CreateRequest struct {
 	Pool       string
 }
 
-// Create starts the making of a container. No guest of that id may exist, so it
-// needs no permission of the gate; an id outside the client's range is refused
-// before any call. The task carries the new container's id.
+// Create starts creating a container. The VMID must be unused, so no permission from the gate is
+// needed. A VMID outside the client's range is rejected before any call. The task's UPID contains
+// the new container's VMID.
 func (s *ContainerService) Create(ctx context.Context, r CreateRequest) (codec.UPID, error) {
 	if allowed := s.c.VMIDRange(); !allowed.Contains(r.VMID) {
 		return codec.UPID{}, &OutOfRangeError{VMID: r.VMID, Range: allowed}
@@ -55,9 +55,9 @@ func (s *ContainerService) Create(ctx context.Context, r CreateRequest) (codec.U
 	return s.c.startTask(ctx, http.MethodPost, at("nodes", r.Node, string(guestconfig.KindContainer)), params)
 }
 
-// Reassign hands a volume of a stopped container to another one of the same node,
-// under a slot that is free there. It spends both permissions, whose digests PVE
-// checks. The volume keeps its data and its options, and gets another name.
+// Reassign moves a volume of a stopped container to a free slot of another container on the same
+// node. It spends both permissions, whose digests PVE checks. The volume keeps its data and
+// options, but is renamed.
 func (s *ContainerService) Reassign(ctx context.Context, volume *OwnedVolume, to *Owned, target string) (codec.UPID, error) {
 	from, slot := volume.open()
 	source, err := s.grantOf(from)
@@ -76,8 +76,8 @@ func (s *ContainerService) Reassign(ctx context.Context, volume *OwnedVolume, to
 	return s.c.startTask(wire.Guarded(ctx), http.MethodPost, s.path(source.node, source.vmid, "move_volume"), params)
 }
 
-// MoveMount copies a volume of a stopped container to another storage, and removes
-// the source. PVE refuses it where a snapshot holds the source.
+// MoveMount copies a volume of a stopped container to another storage and deletes the source. PVE
+// rejects this if a snapshot references the source.
 func (s *ContainerService) MoveMount(ctx context.Context, volume *OwnedVolume, storage string) (codec.UPID, error) {
 	own, slot := volume.open()
 	params := url.Values{"volume": {slot}, "storage": {storage}, "delete": {codec.FormatBool(true)}}
@@ -99,8 +99,8 @@ func (s *ContainerService) MakeTemplate(ctx context.Context, volumes *OwnedVolum
 	return s.c.call(granted.guard(ctx, nil), http.MethodPost, s.path(granted.node, granted.vmid, "template"), url.Values{}, nil)
 }
 
-// Interfaces lists the network interfaces that a running container has, the
-// loopback one too; none where it does not run.
+// Interfaces lists the network interfaces of a running container, including loopback. It returns
+// none for a stopped container.
 func (s *ContainerService) Interfaces(ctx context.Context, node string, vmid int) ([]AgentInterface, error) {
 	var answer []struct {
 		Name      string        `json:"name"`
@@ -121,7 +121,7 @@ func (s *ContainerService) Interfaces(ctx context.Context, node string, vmid int
 // edited in the file on the node: no API call writes them, and /pending leaves them out.
 func (s *ContainerService) RawKeys(ctx context.Context, node string, vmid int) ([]string, error) {
 	var config struct {
-		// Lines are pairs of key and value.
+		// Lines are key-value pairs.
 		Lines [][2]codec.Text `json:"lxc"`
 	}
 	if err := s.c.get(ctx, s.path(node, vmid, "config"), nil, &config); err != nil {

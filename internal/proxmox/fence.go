@@ -13,19 +13,18 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
-// FenceScope lists the guests and nodes that may be fenced whoever owns them.
-// Its zero value lists none.
+// FenceScope lists the guests and nodes that may be fenced regardless of who owns them. The zero
+// value lists none.
 type FenceScope struct {
 	VMIDs []int
 	Nodes []string
 }
 
-// ErrFenceScope says that a guest or a node may not be fenced: it is not in the
-// client's fence scope.
-var ErrFenceScope = errors.New("not in the fence scope: this client may stop no guest that it does not own")
+// ErrFenceScope reports that a guest or node is outside the client's fence scope.
+var ErrFenceScope = errors.New("not in the fence scope, which is required to stop anything that this provider does not manage")
 
-// FenceTarget permits to stop, to start, or to change the links of a guest in
-// the fence scope once, whoever owns it.
+// FenceTarget is a single-use permission to stop, start or change the network links of a guest in
+// the fence scope, regardless of who owns it.
 type FenceTarget struct {
 	permission permission
 	config     *guestconfig.Config
@@ -38,8 +37,8 @@ func (f *FenceTarget) spend() (grant, error) {
 	return f.permission.spend()
 }
 
-// Config is the configuration that the gate read, nil for a guest of a node that
-// is fenced.
+// Config returns the configuration that the gate read, or nil for a guest of a node that is being
+// fenced.
 func (f *FenceTarget) Config() *guestconfig.Config { return f.config }
 
 func fenceTarget(kind guestconfig.Kind, node string, vmid int) *FenceTarget {
@@ -49,7 +48,7 @@ func fenceTarget(kind guestconfig.Kind, node string, vmid int) *FenceTarget {
 	return f
 }
 
-// FenceNode permits to shut down a node in the fence scope once.
+// FenceNode is a single-use permission to shut down a node in the fence scope.
 type FenceNode struct{ permission permission }
 
 func (f *FenceNode) spend() (grant, error) {
@@ -59,15 +58,15 @@ func (f *FenceNode) spend() (grant, error) {
 	return f.permission.spend()
 }
 
-// fences tells the calls that a fence may make.
+// fences reports whether a fence permission allows the call.
 func fences(method string, rest []string) bool {
 	return method == http.MethodPost && len(rest) == 2 && rest[0] == "status" &&
 		slices.Contains([]string{"start", "stop", "shutdown"}, rest[1])
 }
 
-// FenceTarget reads a guest in the fence scope, live, and permits one operation
-// on it. Every other guest is refused before any call, one that cannot be read
-// with an [*OwnershipError].
+// FenceTarget reads a guest in the fence scope, bypassing the cache, and permits one operation on
+// it. Guests outside the scope are rejected before any call. It returns an [*OwnershipError] if the
+// guest cannot be read.
 func (g *Gate) FenceTarget(ctx context.Context, guest Guest) (*FenceTarget, error) {
 	if !slices.Contains(g.c.options.FenceScope.VMIDs, guest.VMID) {
 		return nil, fmt.Errorf("%s is %w", guest, ErrFenceScope)
@@ -85,16 +84,15 @@ func (g *Gate) FenceTarget(ctx context.Context, guest Guest) (*FenceTarget, erro
 	return f, nil
 }
 
-// FenceNode permits the fencing of a node in the fence scope that is online and
-// is not the one that answers. A node asked to fence itself could not be asked
-// afterwards whether it did.
+// FenceNode permits fencing a node that is in the fence scope, is online, and is not the one
+// serving the API. If a node fenced itself, the result could not be verified.
 func (g *Gate) FenceNode(ctx context.Context, node string) (*FenceNode, ClusterStatus, error) {
 	if !g.inScope(node) {
 		return nil, ClusterStatus{}, fmt.Errorf("node %s is %w", node, ErrFenceScope)
 	}
 	status, err := g.c.Cluster.Status(ctx)
 	if err != nil {
-		return nil, status, refuseFence(CheckEndpoint, err, "which node answers cannot be told, so that node %s may be the one", node)
+		return nil, status, refuseFence(CheckEndpoint, err, "cannot determine which node serves the API; it may be node %s itself", node)
 	}
 	if err := status.mayFence(node); err != nil {
 		return nil, status, err
@@ -106,9 +104,9 @@ func (g *Gate) FenceNode(ctx context.Context, node string) (*FenceNode, ClusterS
 
 func (g *Gate) inScope(node string) bool { return slices.Contains(g.c.options.FenceScope.Nodes, node) }
 
-// GuestOfNode permits one operation on a guest of a node in the fence scope, whose
-// list has just been read. A guest that has left the node is not reached: PVE
-// looks for it there alone.
+// GuestOfNode permits one operation on a guest of a node in the fence scope, whose guest list has
+// just been read. A guest that has left the node is not affected, because PVE looks for it only on
+// that node.
 func (g *Gate) GuestOfNode(node string, kind guestconfig.Kind, vmid int) (*FenceTarget, error) {
 	if !g.inScope(node) {
 		return nil, fmt.Errorf("node %s is %w", node, ErrFenceScope)
@@ -116,8 +114,8 @@ func (g *Gate) GuestOfNode(node string, kind guestconfig.Kind, vmid int) (*Fence
 	return fenceTarget(kind, node, vmid), nil
 }
 
-// mayFence refuses the node that answers, one that is offline, and every node
-// where the answer does not say which one gave it.
+// mayFence rejects the responding node and offline nodes. It rejects every node if the response
+// does not identify the responding one.
 func (s ClusterStatus) mayFence(node string) error {
 	i := slices.IndexFunc(s.Nodes, func(n ClusterNode) bool { return n.Name == node })
 	answers := slices.IndexFunc(s.Nodes, func(n ClusterNode) bool { return n.Local })
@@ -125,17 +123,18 @@ func (s ClusterStatus) mayFence(node string) error {
 	case i < 0:
 		return refuseFence(CheckNode, nil, "the cluster has no node %s", node)
 	case answers < 0:
-		return refuseFence(CheckEndpoint, nil, "which node answers cannot be told, so that node %s may be the one", node)
+		return refuseFence(CheckEndpoint, nil, "cannot determine which node serves the API; it may be node %s itself", node)
 	case i == answers:
-		return refuseFence(CheckEndpoint, nil, "node %s answers the API itself, and could not be asked afterwards whether it did; name another node as endpoint", node)
+		return refuseFence(CheckEndpoint, nil, "node %s is the API endpoint, so its shutdown could not be verified; use another node as the endpoint", node)
 	case !s.Nodes[i].Online:
-		return refuseFence(CheckNode, nil, "node %s is offline: nothing can be asked of it, and only another path, such as its BMC, can prove it off", node)
+		return refuseFence(CheckNode, nil, "node %s is offline and cannot be reached through the API; only an out-of-band path, such as "+
+			"its BMC, can verify that it is powered off", node)
 	}
 	return nil
 }
 
-// Shutdown shuts a node down. PVE answers at once, and stops guests that still
-// run on it.
+// Shutdown shuts a node down. PVE responds immediately, and stops any guests that are still running
+// on it.
 func (s *NodeService) Shutdown(ctx context.Context, p *FenceNode) error {
 	granted, err := p.spend()
 	if err != nil {
@@ -144,8 +143,8 @@ func (s *NodeService) Shutdown(ctx context.Context, p *FenceNode) error {
 	return s.c.call(wire.Guarded(ctx), http.MethodPost, at("nodes", granted.node, "status"), url.Values{"command": {"shutdown"}}, nil)
 }
 
-// SetLinks takes network devices of a VM down or up and keeps everything else
-// of them. The permission has to be of the same read as the configuration.
+// SetLinks sets the link state of a VM's network devices and preserves their other options. The
+// permission and the configuration must come from the same read.
 func (s *VMService) SetLinks(ctx context.Context, p PowerPermission, config *guestconfig.Config, slots []string, down bool) error {
 	granted, err := s.grantOf(p)
 	if err != nil {
@@ -170,7 +169,7 @@ func (s *VMService) SetLinks(ctx context.Context, p PowerPermission, config *gue
 	return s.c.call(granted.guard(ctx, params), http.MethodPut, s.path(granted.node, granted.vmid, "config"), params, nil)
 }
 
-// The checks of a node's fence that the gate makes, by the names that refusals tell.
+// The names of the gate's checks for fencing a node, as reported in a [FenceRefusal].
 const (
 	CheckNode     = "node"
 	CheckEndpoint = "endpoint-not-on-node"
@@ -180,7 +179,7 @@ func refuseFence(check string, err error, format string, a ...any) error {
 	return &FenceRefusal{Check: check, Reason: fmt.Sprintf(format, a...), Err: err}
 }
 
-// FenceRefusal says that a fence was refused before anything was stopped.
+// FenceRefusal reports that a fence was rejected before anything was stopped.
 type FenceRefusal struct {
 	// Check names the check that failed.
 	Check  string

@@ -28,7 +28,7 @@ type FirewallService struct {
 	held map[string]chan struct{}
 }
 
-// FirewallKind is what a firewall belongs to.
+// FirewallKind is the kind of object that a firewall belongs to.
 type FirewallKind string
 
 // The kinds of firewalls.
@@ -40,22 +40,22 @@ const (
 	FirewallGroup     FirewallKind = "security_group"
 )
 
-// FirewallScope names one firewall.
+// FirewallScope identifies one firewall.
 type FirewallScope struct {
 	Kind FirewallKind
-	// VMID is a guest's id.
+	// VMID identifies the guest.
 	VMID int
-	// Node is the node, or for a guest any node that is online: the file of a
-	// guest's firewall is the cluster's.
+	// Node is the firewall's node. For a guest it can be any online node, because guest firewall
+	// files are stored cluster-wide.
 	Node string
-	// Group is a security group's name, in lower case: PVE writes it so.
+	// Group is a security group's name, in lower case as PVE stores it.
 	Group string
 }
 
-// OfGuest reports whether the scope is a guest's.
+// OfGuest reports whether the scope belongs to a guest.
 func (s FirewallScope) OfGuest() bool { return s.Kind == FirewallVM || s.Kind == FirewallContainer }
 
-// GuestKind is the kind of the guest that the scope belongs to.
+// GuestKind returns the kind of guest that the scope belongs to.
 func (s FirewallScope) GuestKind() guestconfig.Kind {
 	if s.Kind == FirewallContainer {
 		return guestconfig.KindContainer
@@ -63,8 +63,8 @@ func (s FirewallScope) GuestKind() guestconfig.Kind {
 	return guestconfig.KindVM
 }
 
-// String names the scope, whatever node a guest is on: vm/110, node/pve1,
-// cluster, security_group/web.
+// String returns the scope's name, such as vm/110, node/pve1, cluster or security_group/web. It
+// does not depend on a guest's node.
 func (s FirewallScope) String() string {
 	switch s.Kind {
 	case FirewallVM, FirewallContainer:
@@ -78,8 +78,7 @@ func (s FirewallScope) String() string {
 	return string(s.Kind)
 }
 
-// path is the path of what the scope holds. A security group's rules are the
-// group itself.
+// path returns an API path within the scope. A security group's rules are at the group's own path.
 func (s FirewallScope) path(rest ...string) wire.Route {
 	switch s.Kind {
 	case FirewallVM, FirewallContainer:
@@ -98,24 +97,24 @@ func (s FirewallScope) path(rest ...string) wire.Route {
 
 // FirewallRule is one rule. Empty fields match everything.
 type FirewallRule struct {
-	// Type is in, out, forward, or group; of a group Action is the security
-	// group's name, else ACCEPT, DROP or REJECT.
+	// Type is in, out, forward or group. For group, Action is the security group's name; otherwise
+	// it is ACCEPT, DROP or REJECT.
 	Type, Action string
-	// Enabled is false for a rule that is kept and does nothing.
+	// Enabled is false for a rule that is stored but has no effect.
 	Enabled bool
 	Macro   string
-	// Protocol is a name or number of /etc/protocols. Ports are numbers, ranges
-	// with a colon, or names of /etc/services, with commas between them.
+	// Protocol is a name or number from /etc/protocols. Ports are comma-separated numbers, ranges
+	// with a colon, or names from /etc/services.
 	Protocol, SourcePort, DestinationPort, ICMPType string
-	// Source and Destination are addresses, networks, a range, an alias, or
-	// "+" and the name of an IP set.
+	// Source and Destination are addresses, networks, a range, an alias, or "+" followed by the
+	// name of an IP set.
 	Source, Destination string
 	Interface           string
 	LogLevel            string
 	Comment             string
 }
 
-// fields are the rule's texts by PVE's names.
+// fields returns the rule's string fields by their PVE names.
 func (r *FirewallRule) fields() map[string]*string {
 	return map[string]*string{
 		"type": &r.Type, "action": &r.Action, "macro": &r.Macro, "proto": &r.Protocol,
@@ -147,15 +146,14 @@ func (r *FirewallRule) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// FirewallRules is an ordered list of rules. The digest is of its content, and
-// empty for an empty list.
+// FirewallRules is an ordered list of rules. Digest covers its content, and is empty for an empty
+// list.
 type FirewallRules struct {
 	Rules  []FirewallRule
 	Digest string
 }
 
-// Rules reads a scope's rules. The firewall of a guest that does not exist is
-// empty.
+// Rules reads a scope's rules. PVE returns an empty list for a guest that does not exist.
 func (s *FirewallService) Rules(ctx context.Context, scope FirewallScope) (FirewallRules, error) {
 	var list FirewallRules
 	digest, err := s.list(ctx, scope.path("rules"), &list.Rules)
@@ -176,7 +174,7 @@ func (s *FirewallService) Rule(ctx context.Context, scope FirewallScope, positio
 	return rule, list.Digest, err
 }
 
-// list reads a list whose entries carry the digest of all.
+// list reads a list in which each entry carries the digest of the whole list.
 func (s *FirewallService) list(ctx context.Context, path wire.Route, out any) (digest string, err error) {
 	var raw json.RawMessage
 	if err := s.c.get(ctx, path, nil, &raw); err != nil {
@@ -187,7 +185,7 @@ func (s *FirewallService) list(ctx context.Context, path wire.Route, out any) (d
 	}
 	for _, into := range []any{&digests, out} {
 		if err := json.Unmarshal(raw, into); err != nil {
-			return "", fmt.Errorf("GET %s: the answer is not one of PVE's API: %w", path, err)
+			return "", fmt.Errorf("GET %s: not a valid PVE API response: %w", path, err)
 		}
 	}
 	if len(digests) == 0 {
@@ -196,7 +194,8 @@ func (s *FirewallService) list(ctx context.Context, path wire.Route, out any) (d
 	return digests[0].Digest, nil
 }
 
-// FirewallOptions are the options that are set, by PVE's names; numbers as text.
+// FirewallOptions contains the options that are set, by their PVE names. Numbers are given as
+// strings.
 type FirewallOptions struct {
 	Values map[string]string
 	Digest string
@@ -232,8 +231,8 @@ func (s *FirewallService) Aliases(ctx context.Context, scope FirewallScope) ([]F
 	return list, digest, err
 }
 
-// FirewallMember is an address, network or alias in an IP set; NoMatch takes it
-// out of a larger one.
+// FirewallMember is an address, network or alias in an IP set. NoMatch excludes it from a larger
+// member.
 type FirewallMember struct {
 	CIDR    string     `json:"cidr"`
 	NoMatch codec.Bool `json:"nomatch"`
@@ -248,7 +247,7 @@ func (s *FirewallService) Members(ctx context.Context, scope FirewallScope, set 
 	return list, digest, err
 }
 
-// Sets reads a scope's IP sets, as their comments by name, and the digest of that list.
+// Sets returns the comments of a scope's IP sets by name, and the digest of that list.
 func (s *FirewallService) Sets(ctx context.Context, scope FirewallScope) (map[string]string, string, error) {
 	var list []struct {
 		Name    string `json:"name"`
@@ -262,7 +261,7 @@ func (s *FirewallService) Sets(ctx context.Context, scope FirewallScope) (map[st
 	return sets, digest, err
 }
 
-// Groups lists the security groups: their comments by name.
+// Groups returns the comments of the security groups by name.
 func (s *FirewallService) Groups(ctx context.Context) (map[string]string, error) {
 	var list []struct {
 		Group   string `json:"group"`
@@ -278,7 +277,7 @@ func (s *FirewallService) Groups(ctx context.Context) (map[string]string, error)
 	return groups, nil
 }
 
-// FirewallMacros lists the macros that rules may name, sorted.
+// FirewallMacros returns the sorted names of the macros that rules can use.
 func (v *View) FirewallMacros(ctx context.Context) ([]string, error) {
 	return shared(ctx, v, viewKey[[]string]{viewPlace{what: "macros"}}, func(ctx context.Context) ([]string, error) {
 		var list []struct {
@@ -295,9 +294,8 @@ func (v *View) FirewallMacros(ctx context.Context) ([]string, error) {
 	})
 }
 
-// Hold waits for the firewall of a scope and keeps it from others in this
-// process until release is called: two of them that change one list would only
-// make each other begin again.
+// Hold locks a scope's firewall within this process until release is called. Without the lock, two
+// concurrent changes to one list would keep forcing each other to start over.
 func (s *FirewallService) Hold(ctx context.Context, scope FirewallScope) (release func(), err error) {
 	slot := s.slot(scope.String())
 	select {
@@ -320,11 +318,10 @@ func (s *FirewallService) slot(key string) chan struct{} {
 	return s.held[key]
 }
 
-// FirewallLogQuery says which lines of a log to read. Zero times are no bounds.
+// FirewallLogQuery selects the log lines to read. A zero time means no limit.
 type FirewallLogQuery struct {
 	Since, Until time.Time
-	// Start is the number of lines to leave out, Limit the most to read; 0 reads
-	// all.
+	// Start is the number of lines to skip, and Limit the maximum to read. A Limit of 0 reads all.
 	Start, Limit int
 }
 
@@ -335,8 +332,8 @@ type FirewallLogLine struct {
 	Text   string
 }
 
-// Log reads a part of the log of a guest or node, and tells how many lines there
-// are. A guest's lines are those of the node that it is on.
+// Log reads part of a guest's or node's firewall log, and returns the total number of lines. A
+// guest's lines come from the node that it is on.
 func (s *FirewallService) Log(ctx context.Context, scope FirewallScope, q FirewallLogQuery) ([]FirewallLogLine, int, error) {
 	query := url.Values{"start": {strconv.Itoa(q.Start)}, "limit": {strconv.Itoa(q.Limit)}}
 	if !q.Since.IsZero() {
@@ -363,17 +360,17 @@ func (s *FirewallService) Log(ctx context.Context, scope FirewallScope, q Firewa
 	return lines, total, nil
 }
 
-// FirewallLogTimeForm is how the time of a line is written.
+// FirewallLogTimeForm is the layout of a log line's timestamp.
 const FirewallLogTimeForm = "02/Jan/2006:15:04:05 -0700"
 
-// LocalAddress is the address from which this machine reaches the endpoint. What
-// a router in between makes of it is not known here.
+// LocalAddress returns the source address from which this machine reaches the endpoint. It does not
+// account for NAT along the route.
 func (c *Client) LocalAddress(ctx context.Context) (netip.Addr, error) {
 	local, _, err := c.way(ctx)
 	return local, err
 }
 
-// EndpointName is the name or address of the first endpoint, as it is configured.
+// EndpointName returns the configured host name or address of the first endpoint.
 func (c *Client) EndpointName() string {
 	name, _, err := net.SplitHostPort(c.wire.Host())
 	if err != nil {
@@ -382,24 +379,24 @@ func (c *Client) EndpointName() string {
 	return name
 }
 
-// EndpointAddress is the address under which this machine reaches the first endpoint.
+// EndpointAddress returns the address at which this machine reaches the first endpoint.
 func (c *Client) EndpointAddress(ctx context.Context) (netip.Addr, error) {
 	_, remote, err := c.way(ctx)
 	return remote, err
 }
 
-// way is from which address to which one the endpoint is reached.
+// way returns the local and remote addresses of the route to the endpoint.
 func (c *Client) way(ctx context.Context) (local, remote netip.Addr, err error) {
-	// Nothing is sent: this asks the kernel for its route.
+	// Dialing UDP sends nothing; it only looks up the route in the kernel.
 	conn, err := (&net.Dialer{}).DialContext(ctx, "udp", c.wire.Host())
 	if err != nil {
-		return local, remote, fmt.Errorf("find the way to %s: %w", c.wire.Host(), err)
+		return local, remote, fmt.Errorf("find the route to %s: %w", c.wire.Host(), err)
 	}
 	defer func() { _ = conn.Close() }()
 	from, ok := conn.LocalAddr().(*net.UDPAddr)
 	to, ok2 := conn.RemoteAddr().(*net.UDPAddr)
 	if !ok || !ok2 {
-		return local, remote, fmt.Errorf("find the way to %s: it goes from %s to %s", c.wire.Host(), conn.LocalAddr(), conn.RemoteAddr())
+		return local, remote, fmt.Errorf("find the route to %s: unexpected addresses %s (local) and %s (remote)", c.wire.Host(), conn.LocalAddr(), conn.RemoteAddr())
 	}
 	return from.AddrPort().Addr().Unmap(), to.AddrPort().Addr().Unmap(), nil
 }

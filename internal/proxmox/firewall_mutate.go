@@ -15,12 +15,12 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
-// ErrForeign says that the firewall of a node, of the cluster or of a security
-// group is nobody's guest: it is changed only by who asks for that.
-var ErrForeign = errors.New("the firewall does not belong to a managed guest: it is changed only with foreign = true")
+// ErrForeign reports that a firewall belongs to a node, the cluster or a security group instead of
+// a managed guest. Changing it requires an explicit opt-in.
+var ErrForeign = errors.New("the firewall does not belong to a managed guest; set foreign = true to change it")
 
-// FirewallPermission permits one mutation of one firewall. [*Owned] does of its
-// guest's, [*SharedFirewall] of what belongs to no guest.
+// FirewallPermission permits one mutation of one firewall. [*Owned] covers its guest's firewall,
+// and [*SharedFirewall] one that belongs to no guest.
 type FirewallPermission interface {
 	spendOn(scope FirewallScope) (FirewallScope, grant, error)
 }
@@ -32,8 +32,8 @@ type SharedFirewall struct {
 	scope      FirewallScope
 }
 
-// SharedFirewall permits one mutation of a firewall that belongs to no guest.
-// foreign is what the user said to that; without it, and for guests, it refuses.
+// SharedFirewall permits one mutation of a firewall that belongs to no guest. foreign is the user's
+// opt-in. It returns [ErrForeign] without that opt-in, and for a guest's firewall.
 func (g *Gate) SharedFirewall(scope FirewallScope, foreign bool) (*SharedFirewall, error) {
 	if !foreign || scope.OfGuest() {
 		return nil, ErrForeign
@@ -48,7 +48,7 @@ func (p *SharedFirewall) spendOn(scope FirewallScope) (FirewallScope, grant, err
 		return FirewallScope{}, grant{}, ErrNoPermission
 	}
 	if p.scope != scope {
-		return FirewallScope{}, grant{}, fmt.Errorf("%w: it is for %s, not for %s", ErrNoPermission, p.scope, scope)
+		return FirewallScope{}, grant{}, fmt.Errorf("%w: the permission is for %s, not for %s", ErrNoPermission, p.scope, scope)
 	}
 	granted, err := p.permission.spend()
 	return scope, granted, err
@@ -63,8 +63,8 @@ func (o *Owned) spendOn(scope FirewallScope) (FirewallScope, grant, error) {
 	return scope, granted, err
 }
 
-// Marked finds whose guest has an id: it has to be in range and to carry a
-// marker of this provider, else it is refused with an [*OwnershipError].
+// Marked returns the identity of the managed guest with a VMID. It returns an [*OwnershipError]
+// unless the guest is in range and has this provider's marker.
 func (g *Gate) Marked(ctx context.Context, kind guestconfig.Kind, vmid int) (Guest, error) {
 	guest := Guest{Kind: kind, VMID: vmid}
 	if err := g.CheckRange(guest); err != nil {
@@ -87,8 +87,7 @@ func (g *Gate) Marked(ctx context.Context, kind guestconfig.Kind, vmid int) (Gue
 	}, nil
 }
 
-// change makes one call that spends a permission. It is not repeated once it may
-// have reached PVE.
+// change spends a permission on one call. The call is not retried once it may have reached PVE.
 func (s *FirewallService) change(ctx context.Context, p FirewallPermission, scope FirewallScope, method string, rest []string, params url.Values) error {
 	if p == nil {
 		return ErrNoPermission
@@ -103,8 +102,7 @@ func (s *FirewallService) change(ctx context.Context, p FirewallPermission, scop
 	return s.c.call(granted.guard(ctx, params), method, scope.path(rest...), params, nil)
 }
 
-// Insert makes a rule the first of the list: PVE knows no other place, and takes
-// no digest.
+// Insert adds a rule at the top of the list. PVE supports no other position, and takes no digest.
 func (s *FirewallService) Insert(ctx context.Context, p FirewallPermission, scope FirewallScope, rule FirewallRule) error {
 	params := url.Values{"enable": {codec.FormatBool(rule.Enabled)}}
 	for name, value := range rule.fields() {
@@ -115,8 +113,8 @@ func (s *FirewallService) Insert(ctx context.Context, p FirewallPermission, scop
 	return s.change(ctx, p, scope, http.MethodPost, []string{"rules"}, params)
 }
 
-// Move takes the rule at a position to before the one that is at another
-// position now; the number of rules means the end.
+// Move moves the rule at position from in front of the rule that is currently at position before.
+// If before is the number of rules, it moves to the end.
 func (s *FirewallService) Move(ctx context.Context, p FirewallPermission, scope FirewallScope, from, before int, digest string) error {
 	params := url.Values{"moveto": {strconv.Itoa(before)}, "digest": {digest}}
 	return s.change(ctx, p, scope, http.MethodPut, []string{"rules", strconv.Itoa(from)}, params)
@@ -150,8 +148,7 @@ func (s *FirewallService) Remove(ctx context.Context, p FirewallPermission, scop
 	return s.change(ctx, p, scope, http.MethodDelete, []string{"rules", strconv.Itoa(pos)}, url.Values{"digest": {digest}})
 }
 
-// SetOptions sets some options and takes others back to PVE's defaults, in one
-// step.
+// SetOptions sets some options and resets others to PVE's defaults, in one step.
 func (s *FirewallService) SetOptions(ctx context.Context, p FirewallPermission, scope FirewallScope, set map[string]string, unset []string, digest string) error {
 	params := url.Values{"digest": {digest}}
 	for name, value := range set {
@@ -163,13 +160,13 @@ func (s *FirewallService) SetOptions(ctx context.Context, p FirewallPermission, 
 	return s.change(ctx, p, scope, http.MethodPut, []string{"options"}, params)
 }
 
-// CreateSet makes an empty IP set; one of that name is an error ([IsExists]).
+// CreateSet creates an empty IP set. It fails if the name is taken ([IsExists]).
 func (s *FirewallService) CreateSet(ctx context.Context, p FirewallPermission, scope FirewallScope, name string) error {
 	return s.change(ctx, p, scope, http.MethodPost, []string{"ipset"}, url.Values{"name": {name}})
 }
 
-// CommentSet changes the comment of an IP set; "" removes it. PVE does that when a set is
-// renamed, also to the name that it has.
+// CommentSet changes the comment of an IP set, or removes it if comment is "". PVE updates a
+// comment only as part of a rename, so the set is renamed to its current name.
 func (s *FirewallService) CommentSet(ctx context.Context, p FirewallPermission, scope FirewallScope, name, comment, digest string) error {
 	return s.change(ctx, p, scope, http.MethodPost, []string{"ipset"}, url.Values{"name": {name}, "rename": {name}, "comment": {comment}, "digest": {digest}})
 }
@@ -179,7 +176,7 @@ func (s *FirewallService) DeleteSet(ctx context.Context, p FirewallPermission, s
 	return s.change(ctx, p, scope, http.MethodDelete, []string{"ipset", name}, url.Values{"force": {codec.FormatBool(true)}})
 }
 
-// AddMember adds to an IP set. PVE takes no digest.
+// AddMember adds a member to an IP set. PVE takes no digest.
 func (s *FirewallService) AddMember(ctx context.Context, p FirewallPermission, scope FirewallScope, set string, member FirewallMember) error {
 	params := url.Values{"cidr": {member.CIDR}}
 	if member.NoMatch {
@@ -189,24 +186,24 @@ func (s *FirewallService) AddMember(ctx context.Context, p FirewallPermission, s
 	return s.change(ctx, p, scope, http.MethodPost, []string{"ipset", set}, params)
 }
 
-// UpdateMember changes whether a member of an IP set matches, and its comment.
+// UpdateMember changes the nomatch flag and the comment of an IP set member.
 func (s *FirewallService) UpdateMember(ctx context.Context, p FirewallPermission, scope FirewallScope, set string, member FirewallMember, digest string) error {
 	params := url.Values{"nomatch": {codec.FormatBool(bool(member.NoMatch))}, "digest": {digest}}
 	setGiven(params, "comment", member.Comment)
 	return s.change(ctx, p, scope, http.MethodPut, []string{"ipset", set, member.CIDR}, params)
 }
 
-// RemoveMember removes from an IP set. One that is not in it is no error.
+// RemoveMember removes a member from an IP set. A missing member is not an error.
 func (s *FirewallService) RemoveMember(ctx context.Context, p FirewallPermission, scope FirewallScope, set, cidr, digest string) error {
 	return s.change(ctx, p, scope, http.MethodDelete, []string{"ipset", set, cidr}, url.Values{"digest": {digest}})
 }
 
-// CreateAlias makes an alias; one of that name is an error ([IsExists]).
+// CreateAlias creates an alias. It fails if the name is taken ([IsExists]).
 func (s *FirewallService) CreateAlias(ctx context.Context, p FirewallPermission, scope FirewallScope, alias FirewallAlias) error {
 	return s.change(ctx, p, scope, http.MethodPost, []string{"aliases"}, alias.params())
 }
 
-// UpdateAlias gives an alias another address or comment.
+// UpdateAlias changes an alias's address or comment.
 func (s *FirewallService) UpdateAlias(ctx context.Context, p FirewallPermission, scope FirewallScope, alias FirewallAlias, digest string) error {
 	params := alias.params()
 	params.Del("name")
@@ -220,13 +217,12 @@ func (a FirewallAlias) params() url.Values {
 	return params
 }
 
-// DeleteAlias removes an alias. One that is not there is no error.
+// DeleteAlias removes an alias. A missing alias is not an error.
 func (s *FirewallService) DeleteAlias(ctx context.Context, p FirewallPermission, scope FirewallScope, name, digest string) error {
 	return s.change(ctx, p, scope, http.MethodDelete, []string{"aliases", name}, url.Values{"digest": {digest}})
 }
 
-// CreateGroup makes the scope's security group; one of that name is an error
-// ([IsExists]).
+// CreateGroup creates the scope's security group. It fails if the name is taken ([IsExists]).
 func (s *FirewallService) CreateGroup(ctx context.Context, p FirewallPermission, scope FirewallScope, comment string) error {
 	params := url.Values{"group": {scope.Group}}
 	setGiven(params, "comment", comment)
@@ -248,7 +244,7 @@ func (s *FirewallService) group(ctx context.Context, p FirewallPermission, scope
 	return s.c.call(wire.Guarded(ctx), http.MethodPost, at("cluster", "firewall", "groups"), params, nil)
 }
 
-// DeleteGroup removes the scope's security group, which has to be empty.
+// DeleteGroup removes the scope's security group, which must be empty.
 func (s *FirewallService) DeleteGroup(ctx context.Context, p FirewallPermission, scope FirewallScope) error {
 	return s.change(ctx, p, scope, http.MethodDelete, nil, nil)
 }

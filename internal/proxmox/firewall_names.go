@@ -12,7 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Where a name of the firewall can be, as references say it.
+// The scopes of firewall names, as written in references.
 const (
 	NameOfGuest   = "guest"
 	NameOfCluster = "dc"
@@ -25,36 +25,35 @@ const (
 	nameOfGroup = "group"
 )
 
-// FirewallName is what rules name, and IP sets as their members: an IP set, an alias
-// or a security group.
+// FirewallName is an IP set, alias or security group that a rule or an IP set member can refer to.
 type FirewallName struct {
 	Kind string `json:"type"`
 	Name string `json:"name"`
-	// Scope is where it is; in a rule it may be left open.
+	// Scope is where the name is defined. A rule may omit it.
 	Scope string `json:"scope"`
 }
 
-// SetName names an IP set.
+// SetName returns the name of an IP set.
 func SetName(name, scope string) FirewallName { return FirewallName{nameOfSet, name, scope} }
 
-// AliasName names an alias.
+// AliasName returns the name of an alias.
 func AliasName(name, scope string) FirewallName { return FirewallName{nameOfAlias, name, scope} }
 
-// GroupName names a security group, which is the cluster's.
+// GroupName returns the name of a security group, which always has cluster scope.
 func GroupName(name string) FirewallName { return FirewallName{nameOfGroup, name, NameOfCluster} }
 
-// IsSet reports whether it is an IP set.
+// IsSet reports whether the name refers to an IP set.
 func (n FirewallName) IsSet() bool { return n.Kind == nameOfSet }
 
-// String says what it is.
+// String describes the name for use in messages.
 func (n FirewallName) String() string {
 	return map[string]string{nameOfSet: "the IP set ", nameOfAlias: "the alias ", nameOfGroup: "the security group "}[n.Kind] + n.Name
 }
 
-// FirewallNames are names that there are, indexed by how a rule can write them.
+// FirewallNames is a set of existing names, indexed by each form in which a rule can write them.
 type FirewallNames map[FirewallName]bool
 
-// IndexNames indexes names that there are.
+// IndexNames builds an index of existing names.
 func IndexNames(there []FirewallName) FirewallNames {
 	index := make(FirewallNames, len(there))
 	for _, name := range there {
@@ -63,20 +62,21 @@ func IndexNames(there []FirewallName) FirewallNames {
 	return index
 }
 
-// Has reports whether a name in a rule can mean one of them.
+// Has reports whether a name in a rule can refer to one of the indexed names.
 func (index FirewallNames) Has(name FirewallName) bool { return index[name.folded(name.Scope)] }
 
 // MeansAny is [FirewallNames.Has] for a single name.
 func (n FirewallName) MeansAny(there []FirewallName) bool { return IndexNames(there).Has(n) }
 
-// folded is the name in lower case, in a scope. PVE knows aliases in any case.
+// folded returns the name in lower case with the given scope. PVE matches aliases
+// case-insensitively.
 func (n FirewallName) folded(scope string) FirewallName {
 	return FirewallName{n.Kind, strings.ToLower(n.Name), scope}
 }
 
 var nameReference = regexp.MustCompile(`^(\+?)(?:(guest|dc|sdn)/)?([A-Za-z][A-Za-z0-9_-]+)$`)
 
-// NameIn is what one end of a rule, or a member of an IP set, names.
+// NameIn returns the name that a rule's source or destination, or an IP set member, refers to.
 func NameIn(text string) (name FirewallName, ok bool) {
 	match := nameReference.FindStringSubmatch(text)
 	switch {
@@ -88,7 +88,7 @@ func NameIn(text string) (name FirewallName, ok bool) {
 	return AliasName(match[3], match[2]), true
 }
 
-// Names are what the rule names.
+// Names returns the names that the rule refers to.
 func (r FirewallRule) Names() []FirewallName {
 	if r.Type == nameOfGroup {
 		return []FirewallName{GroupName(r.Action)}
@@ -102,7 +102,7 @@ func (r FirewallRule) Names() []FirewallName {
 	return names
 }
 
-// Names lists what the rules of a scope may name.
+// Names lists the names that a scope's rules can refer to.
 func (s *FirewallService) Names(ctx context.Context, scope FirewallScope) ([]FirewallName, error) {
 	if !scope.OfGuest() {
 		scope = FirewallScope{Kind: FirewallCluster}
@@ -118,14 +118,14 @@ func (s *FirewallService) Names(ctx context.Context, scope FirewallScope) ([]Fir
 	return names, err
 }
 
-// NamedBy finds whose rules and IP sets name something of a scope's, by that: what is
-// a guest's only the guest itself can name, what is the cluster's everybody. PVE
-// removes it all the same, and the rules do nothing from then on. Of a firewall that
-// cannot be read it is taken that it names all.
+// NamedBy returns, for each of a scope's names, the firewalls whose rules or IP sets refer to it. A
+// guest's names can be used only by that guest, and the cluster's by any firewall. PVE deletes a
+// name even if it is in use, after which those rules have no effect. A firewall that cannot be read
+// is assumed to refer to all names.
 func (s *FirewallService) NamedBy(ctx context.Context, scope FirewallScope, names []FirewallName) (map[FirewallName][]string, error) {
 	scopes := []FirewallScope{scope}
 	if !scope.OfGuest() {
-		ctx = s.c.Proving(ctx) // That nobody names it is believed.
+		ctx = s.c.Proving(ctx) // The caller relies on an empty result.
 		var err error
 		if scopes, err = s.scopes(ctx); err != nil {
 			return nil, err
@@ -137,7 +137,7 @@ func (s *FirewallService) NamedBy(ctx context.Context, scope FirewallScope, name
 		used, err := s.namesUsed(ctx, each, names)
 		who := each.String()
 		if err != nil {
-			used, who = names, fmt.Sprintf("%s perhaps, which cannot be read (%s)", each, err)
+			used, who = names, fmt.Sprintf("possibly %s, which cannot be read (%s)", each, err)
 		}
 		mu.Lock()
 		defer mu.Unlock()
@@ -151,8 +151,8 @@ func (s *FirewallService) NamedBy(ctx context.Context, scope FirewallScope, name
 	return found, ctx.Err()
 }
 
-// scopes are all firewalls that there are. A guest's is the cluster's file, so that
-// any node tells of it.
+// scopes returns all firewalls. Guest firewall files are stored cluster-wide, so any node can serve
+// them.
 func (s *FirewallService) scopes(ctx context.Context) ([]FirewallScope, error) {
 	groups, err := s.Groups(ctx)
 	if err != nil {
@@ -187,7 +187,7 @@ func (s *FirewallService) scopes(ctx context.Context) ([]FirewallScope, error) {
 	return all, nil
 }
 
-// namesUsed are those of some names that a firewall names.
+// namesUsed returns the subset of names that a firewall refers to.
 func (s *FirewallService) namesUsed(ctx context.Context, scope FirewallScope, names []FirewallName) ([]FirewallName, error) {
 	list, err := s.Rules(ctx, scope)
 	if err != nil {
@@ -211,8 +211,8 @@ func (s *FirewallService) namesUsed(ctx context.Context, scope FirewallScope, na
 		if err != nil {
 			return nil, err
 		}
-		// Where the rule does not say which is meant, the guest's own is, and without it
-		// the cluster's.
+		// A name without a scope resolves to the guest's own if that exists, and to the cluster's
+		// otherwise.
 		others := IndexNames(slices.DeleteFunc(there, func(name FirewallName) bool { return name.Scope == names[0].Scope }))
 		has = slices.DeleteFunc(has, func(in FirewallName) bool { return in.Scope == "" && others.Has(in) })
 	}
@@ -225,7 +225,7 @@ func (s *FirewallService) namesUsed(ctx context.Context, scope FirewallScope, na
 	}), nil
 }
 
-// membersNamed are the aliases in a scope's IP sets.
+// membersNamed returns the aliases used in a scope's IP sets.
 func (s *FirewallService) membersNamed(ctx context.Context, scope FirewallScope) ([]FirewallName, error) {
 	if !scope.OfGuest() && scope.Kind != FirewallCluster {
 		return nil, nil

@@ -9,39 +9,38 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// What the permissions of the gate are refused with before any call.
+// Errors for invalid permissions, returned before any call is made.
 var (
-	// ErrNoPermission says that the gate granted nothing.
-	ErrNoPermission = errors.New("no permission of the ownership gate was given")
-	// ErrPermissionSpent says that the permission's one call was made already.
-	ErrPermissionSpent = errors.New("the permission of the ownership gate was used before")
-	// ErrWrongKind says that a permission for a VM was used on a container, or the
-	// other way round.
-	ErrWrongKind = errors.New("the permission of the ownership gate is for a guest of the other kind")
+	// ErrNoPermission reports that the gate did not grant a permission for the call.
+	ErrNoPermission = errors.New("the ownership gate did not permit this call")
+	// ErrPermissionSpent reports that the permission has already been used for its one call.
+	ErrPermissionSpent = errors.New("the ownership gate's permission has already been used")
+	// ErrWrongKind reports that a permission for a VM was used on a container, or vice versa.
+	ErrWrongKind = errors.New("the ownership gate's permission is for a different kind of guest")
 )
 
-// ErrNoRange says that no range of guest ids is configured.
-var ErrNoRange = errors.New("no range of guest ids is configured: the provider creates, changes and destroys guests only in vmid_range")
+// ErrNoRange reports that no VMID range is configured.
+var ErrNoRange = errors.New("no VMID range is configured: the provider creates, changes and destroys guests only in vmid_range")
 
-// Guest is what is known of a guest that was made here.
+// Guest is the identity of a managed guest.
 type Guest struct {
-	// Kind is [guestconfig.KindVM] when it is empty.
+	// Kind defaults to [guestconfig.KindVM].
 	Kind guestconfig.Kind
 	VMID int
-	// Node is where the guest was last seen. It is a hint, and may be empty:
-	// a guest on another node is the same guest.
+	// Node is where the guest was last seen. It is only a hint and may be empty: a guest that moved
+	// to another node is still the same guest.
 	Node string
-	// UID is the marker's.
+	// UID is the UID in the guest's marker.
 	UID string
-	// SMBIOSUUID and CTime tell our VM with its marker gone from a stranger. They
-	// are empty until the guest was seen complete for the first time.
+	// SMBIOSUUID and CTime are the fallback identity, which distinguishes a managed VM that lost
+	// its marker from an unmanaged one. They are empty until the fully created guest is first read.
 	SMBIOSUUID string
 	CTime      int64
-	// MACs tell a container instead, see [guestconfig.Config.MACs].
+	// MACs is the fallback identity of a container. See [guestconfig.Config.MACs].
 	MACs string
 }
 
-// GuestKind is the guest's kind, whose zero value means a VM.
+// GuestKind returns the guest's kind, which defaults to a VM.
 func (g Guest) GuestKind() guestconfig.Kind {
 	if g.Kind == "" {
 		return guestconfig.KindVM
@@ -49,32 +48,32 @@ func (g Guest) GuestKind() guestconfig.Kind {
 	return g.Kind
 }
 
-// Known reports whether there is something that tells the guest apart without its
-// marker: it was seen complete before.
+// Known reports whether the guest has a fallback identity, which means that it has been read since
+// its creation finished.
 func (g Guest) Known() bool { return g.SMBIOSUUID != "" || g.MACs != "" }
 
 func (g Guest) String() string { return NameGuest(g.GuestKind(), g.VMID, "", g.Node) }
 
-// grant is what one permission lets one call do. The digest is that of the
-// configuration which the gate read, for the calls that take one.
+// grant is what a permission allows one call to do. digest is the digest of the configuration that
+// the gate read, for the calls that take one.
 type grant struct {
 	kind   guestconfig.Kind
 	node   string
 	vmid   int
 	digest string
-	// read is when the gate has read the guest, zero where that is no matter.
+	// read is when the gate read the guest, or zero if that does not matter.
 	read time.Time
-	// fence marks a permission that reaches strangers: it stops, starts and
-	// changes links, and nothing else.
+	// fence marks a permission that also applies to unmanaged guests. It allows only stopping,
+	// starting and changing links.
 	fence bool
 }
 
-// PowerPermission permits one power operation on one guest. [*Owned] and
-// [*FenceTarget] do.
+// PowerPermission permits one power operation on one guest. It is implemented by [*Owned] and
+// [*FenceTarget].
 type PowerPermission interface {
 	spend() (grant, error)
-	// Config is the configuration that the gate read, nil for a guest of a node that is
-	// fenced.
+	// Config returns the configuration that the gate read, or nil for a guest of a node that is
+	// being fenced.
 	Config() *guestconfig.Config
 }
 
@@ -95,17 +94,15 @@ func (p *permission) spend() (grant, error) {
 	return p.grant, nil
 }
 
-// permitLife is how long after the gate's read a call without a digest may be sent.
-// What could delay it for longer are credentials that PVE refuses, for which it
-// takes three seconds, an endpoint that does not answer before another one does, and
-// other requests.
+// permitLife is how long after the gate's read a call without a digest may still be sent. Longer
+// delays can come from rejected credentials (PVE takes three seconds), from failing over after an
+// unresponsive endpoint, and from waiting for other requests.
 const permitLife = 2 * time.Second
 
-// Owned permits one mutation of one guest that carries our marker. Only the
-// gate makes one that is worth anything. It is good for one call right after
-// the gate's read: where PVE takes a digest the call carries it, and where it
-// takes none the time in between is the remaining risk, which is bounded by
-// permitLife.
+// Owned permits one mutation of one guest that has our marker. Only the gate can create a valid
+// one, and it must be used right after the gate's read. If PVE takes a digest, the call includes
+// it. Otherwise the guest could change between the read and the call, and permitLife limits that
+// window.
 type Owned struct {
 	permission permission
 	config     *guestconfig.Config
@@ -118,13 +115,13 @@ func (o *Owned) spend() (grant, error) {
 	return o.permission.spend()
 }
 
-// isLate reports whether a call without a digest would not be sent any more.
+// isLate reports whether the permission is too old for a call without a digest.
 func (o *Owned) isLate(now time.Time) bool {
 	read := o.permission.grant.read
 	return !read.IsZero() && now.After(read.Add(permitLife))
 }
 
-// Config is the configuration that the gate read, nil of no permission.
+// Config returns the configuration that the gate read, or nil if o is nil.
 func (o *Owned) Config() *guestconfig.Config {
 	if o == nil {
 		return nil
@@ -135,20 +132,20 @@ func (o *Owned) Config() *guestconfig.Config {
 // Spent reports whether the permission was used for a call.
 func (o *Owned) Spent() bool { return o.permission.spent.Load() }
 
-// Node is where the guest is.
+// Node returns the guest's node.
 func (o *Owned) Node() string { return o.permission.grant.node }
 
-// VMID is the guest's id.
+// VMID returns the guest's VMID.
 func (o *Owned) VMID() int { return o.permission.grant.vmid }
 
-// Gate grants the permissions without which no guest is changed.
+// Gate grants the permissions that are required to change a guest.
 type Gate struct{ c *Client }
 
 func newGate(c *Client) *Gate { return &Gate{c: c} }
 
-// Own reads the guest, live and never from a cache, and permits one mutation if
-// its id is in the client's range and it carries our marker, finished or not.
-// Everything else is refused with an [*OwnershipError].
+// Own reads the guest, bypassing the cache, and permits one mutation if its VMID is in the client's
+// range and it has our marker, even if its creation is unfinished. Otherwise it returns an
+// [*OwnershipError].
 func (g *Gate) Own(ctx context.Context, guest Guest) (*Owned, error) {
 	if err := g.CheckRange(guest); err != nil {
 		return nil, err
@@ -160,7 +157,7 @@ func (g *Gate) Own(ctx context.Context, guest Guest) (*Owned, error) {
 	return g.Grant(guest, s)
 }
 
-// CheckRange refuses a guest whose id is outside the client's range.
+// CheckRange rejects a guest whose VMID is outside the client's range.
 func (g *Gate) CheckRange(guest Guest) error {
 	bounds := g.c.options.VMIDRange
 	switch {
@@ -172,7 +169,7 @@ func (g *Gate) CheckRange(guest Guest) error {
 	return g.Refusal(guest, Sight{ownership: OutOfRange, detail: "the range is " + bounds.String()})
 }
 
-// Grant turns a look at a guest into the permission, or into the refusal.
+// Grant turns an observation of a guest into a permission, or returns why it cannot.
 func (g *Gate) Grant(guest Guest, s Sight) (*Owned, error) {
 	if err := g.CheckRange(guest); err != nil {
 		return nil, err
@@ -181,7 +178,7 @@ func (g *Gate) Grant(guest Guest, s Sight) (*Owned, error) {
 		return nil, g.Refusal(guest, s)
 	}
 	if s.seen.vmid != guest.VMID || s.seen.kind != guest.GuestKind() {
-		return nil, ErrNoPermission // That was a look at another guest.
+		return nil, ErrNoPermission // The observation is of another guest.
 	}
 	if !s.used.CompareAndSwap(false, true) {
 		return nil, ErrPermissionSpent
@@ -191,25 +188,25 @@ func (g *Gate) Grant(guest Guest, s Sight) (*Owned, error) {
 	return permit(seen, s.config), nil
 }
 
-// grantFor is for the guest whose configuration was read.
+// grantFor returns the grant for the guest whose configuration was read.
 func grantFor(config *guestconfig.Config) grant {
 	return grant{kind: config.Kind, node: config.Node, vmid: config.VMID, digest: config.Digest}
 }
 
-// permit makes the permission for what was read. The configuration is there to be looked
-// at: whom the permission is for does not depend on it.
+// permit creates the permission for a grant. config is for information only, and does not affect
+// which guest the permission applies to.
 func permit(seen grant, config *guestconfig.Config) *Owned {
 	own := &Owned{config: config}
 	own.permission.grant, own.permission.granted = seen, true
 	return own
 }
 
-// Refusal is the [*OwnershipError] for what was seen.
+// Refusal returns the [*OwnershipError] for an observation.
 func (g *Gate) Refusal(guest Guest, s Sight) error {
 	return &OwnershipError{Ownership: s.ownership, Kind: guest.GuestKind(), VMID: guest.VMID, Node: s.node, UID: guest.UID, Detail: s.detail}
 }
 
-// Permission is that for one call with a digest, nil of no completion.
+// Permission returns the permission for one call with a digest, or nil if c is nil.
 func (c *Completion) Permission() *Owned {
 	if c == nil {
 		return nil

@@ -9,16 +9,16 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
-// lookRounds bounds the search for a guest that moves while it is looked for.
+// lookRounds limits the attempts to find a guest that keeps moving between nodes.
 const lookRounds = 4
 
-// Look reads a guest wherever it is and judges it. Nothing comes from a cache.
-// An error means that nothing was learnt. Where no node has quorum nobody can say how
-// the guest is, or that it is gone.
+// Look reads a guest on whichever node it is, bypassing the cache, and determines its ownership. An
+// error means that nothing is known. If no node has quorum, neither the guest's state nor its
+// absence can be established.
 func (g *Gate) Look(ctx context.Context, guest Guest) (Sight, error) {
 	s, err := g.find(ctx, guest)
 	if err == nil && (s.ownership == Stranger || s.ownership == Unreadable) && !g.c.wire.AnswersWithQuorum(ctx) {
-		// A node without quorum may have another guest under the id, or list none.
+		// A node without quorum may list a different guest under the VMID, or none.
 		s, err = g.find(g.c.Proving(ctx), guest)
 	}
 	if apierrors.IsNoQuorum(err) {
@@ -60,24 +60,22 @@ func (g *Gate) find(ctx context.Context, guest Guest) (Sight, error) {
 		}
 		node = next
 	}
-	return Sight{}, fmt.Errorf("%s keeps moving while it is looked for: %w", NameGuest(guest.GuestKind(), guest.VMID, "", node), missed)
+	return Sight{}, fmt.Errorf("cannot locate %s because it keeps moving between nodes: %w", NameGuest(guest.GuestKind(), guest.VMID, "", node), missed)
 }
 
-// place finds out where a guest is that could not be read on node: missed says
-// why, nil that it was not tried. It returns what is certain, or the node to
-// look at next.
+// place locates a guest that could not be read on node. missed is the error of that read, or nil if
+// none was attempted. It returns either a conclusive observation or the node to try next.
 //
-// /cluster/resources knows a guest's node at once (what lags are its name and
-// its status), but leaves out what the token may not read, so that absence is
-// proven otherwise: rights through a pool end with the guest's membership, and
-// a guest deleted by hand then answers 403.
+// /cluster/resources has a guest's current node (only the name and status lag), but omits guests
+// that the token cannot read, so absence must be proven another way. Privileges granted through a
+// pool end with the guest's membership, so reading a manually deleted guest returns 403.
 func (g *Gate) place(ctx context.Context, guest Guest, node string, missed error) (Sight, string, error) {
 	resource, listed, err := g.listed(ctx, guest.VMID)
 	if err != nil {
 		return Sight{}, "", err
 	}
 	if listed && resource.Type != string(guest.GuestKind()) {
-		return Sight{ownership: Stranger, node: resource.Node, detail: "the id is a " + guestconfig.Kind(resource.Type).String() + "'s now"}, "", nil
+		return Sight{ownership: Stranger, node: resource.Node, detail: "the VMID now belongs to a " + guestconfig.Kind(resource.Type).String()}, "", nil
 	}
 	if listed && (resource.Node != node || missed == nil) {
 		return Sight{}, resource.Node, nil

@@ -11,32 +11,32 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Ownership is what a read has found out about a guest: whether it is ours, and whether it exists.
+// Ownership is the result of reading a guest: whether it exists, and whether it is managed.
 type Ownership int
 
-// The ownership states. Only Ours and Unfinished may be changed. Stranger and Gone
-// mean that the guest which was made here is no more; all the others that it
-// has to be kept in mind, whatever can be proven just now.
+// The ownership states. Only [Ours] and [Unfinished] guests may be changed. [Stranger] and [Gone]
+// mean that the managed guest no longer exists. In all other cases it must stay in the state, even
+// if its ownership cannot be proven right now.
 const (
-	// Ours carries our marker.
+	// Ours is a guest that has our marker.
 	Ours Ownership = iota + 1
-	// Unfinished carries our marker, and its creation has not come to its end.
+	// Unfinished is a guest that has our marker, but whose creation has not finished.
 	Unfinished
-	// Damaged has lost its marker's line, but is our guest by its smbios1 UUID
-	// and its creation time.
+	// Damaged is a guest that has lost its marker, but still matches its fallback identity (for a
+	// VM, the smbios1 UUID and creation time).
 	Damaged
-	// Stub is a guest of which PVE shows nothing but a lock: it is being cloned
-	// or destroyed right now, and whose it is shows when that has ended.
+	// Stub is a guest for which PVE shows only a lock. It is being cloned or destroyed, and its
+	// ownership is unknown until that ends.
 	Stub
-	// Stranger has our guest's id, and is another.
+	// Stranger is a different guest that has the managed guest's VMID.
 	Stranger
-	// Gone is proven to exist nowhere in the cluster.
+	// Gone is a guest that is proven not to exist anywhere in the cluster.
 	Gone
-	// Unreadable exists, and the token may not read it (VM.Audit).
+	// Unreadable is a guest that exists, but that the token cannot read (VM.Audit).
 	Unreadable
-	// Unreachable is on a node that does not answer.
+	// Unreachable is a guest on a node that does not respond.
 	Unreachable
-	// OutOfRange has an id outside the client's range.
+	// OutOfRange is a guest whose VMID is outside the client's range.
 	OutOfRange
 )
 
@@ -55,19 +55,19 @@ func (s Ownership) String() string {
 // Owned reports whether the guest may be changed.
 func (s Ownership) Owned() bool { return s == Ours || s == Unfinished }
 
-// Lost reports whether the guest that was made here is no more.
+// Lost reports whether the managed guest no longer exists.
 func (s Ownership) Lost() bool { return s == Stranger || s == Gone }
 
-// OwnershipError is the gate's refusal.
+// OwnershipError reports why the gate denied a permission.
 type OwnershipError struct {
 	Ownership Ownership
 	Kind      guestconfig.Kind
 	VMID      int
-	// Node is where the guest was seen, if it was.
+	// Node is where the guest was found, if anywhere.
 	Node string
-	// UID is the one that was looked for, "" where any guest of ours would do.
+	// UID is the expected UID, or "" if any managed guest is acceptable.
 	UID string
-	// Detail says what was found.
+	// Detail describes what was found.
 	Detail string
 }
 
@@ -84,8 +84,8 @@ func (e *OwnershipError) text() string {
 	line := codec.Marker{UID: e.UID, VMID: e.VMID}.String()
 	switch e.Ownership {
 	case Damaged:
-		return guest + " is managed by this provider according to " + birthmark(e.Kind) + ", but the marker is gone from its description; " +
-			"it is left alone until the description has this line again: " + line
+		return guest + " is managed by this provider according to " + birthmark(e.Kind) + ", but the marker is missing from its description; it is " +
+			"left alone until this line is restored to the description: " + line
 	case Stub:
 		return guest + " is being cloned or destroyed, so its ownership cannot be checked; it is left alone"
 	case Stranger:
@@ -97,27 +97,27 @@ func (e *OwnershipError) text() string {
 		if e.UID == "" {
 			return guest + " does not exist"
 		}
-		return guest + " does not exist any more"
+		return guest + " no longer exists"
 	case Unreadable:
 		return guest + " exists, but the token may not read it (VM.Audit), so its ownership cannot be checked; it is left alone"
 	case Unreachable:
 		return guest + " cannot be reached, so its ownership cannot be checked; it is left alone"
 	case OutOfRange:
-		return guest + " is outside the range of guest ids that may be changed; it is left alone"
+		return guest + " is outside the VMID range that the provider may change; it is left alone"
 	case Ours, Unfinished:
 	}
 	return guest + " may not be changed"
 }
 
-// birthmark is what tells a guest of ours whose marker is gone.
+// birthmark describes the fallback identity of a managed guest that has lost its marker.
 func birthmark(kind guestconfig.Kind) string {
 	if kind == guestconfig.KindContainer {
-		return "its network interfaces' addresses"
+		return "its MAC addresses"
 	}
 	return "its smbios1 UUID and creation time"
 }
 
-// NameGuest names a guest for a human: VM 110 "web" on pve1.
+// NameGuest formats a guest for messages, such as: VM 110 "web" on pve1.
 func NameGuest(kind guestconfig.Kind, vmid int, name, node string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s %d", kind, vmid)
@@ -130,34 +130,34 @@ func NameGuest(kind guestconfig.Kind, vmid int, name, node string) string {
 	return b.String()
 }
 
-// Sight is what a look at a guest has found. Only the gate makes one that is worth
-// anything: it grants permissions on it.
+// Sight is the result of reading a guest. Permissions are granted on it, so only the gate can
+// create a valid one.
 type Sight struct {
 	ownership Ownership
 	node      string
 	config    *guestconfig.Config
 	detail    string
-	// seen is the guest that was read, and used is set once a permission was granted on
-	// it: one look is good for one.
+	// seen is the guest that was read. used is set once a permission has been granted: each
+	// observation yields at most one.
 	seen grant
 	used *atomic.Bool
-	// read is when the gate looked: what it grants is as old as that.
+	// read is when the gate read the guest. A permission's age counts from then.
 	read time.Time
 }
 
-// Ownership is how the guest stands to what is known of it.
+// Ownership returns the guest's ownership state.
 func (s Sight) Ownership() Ownership { return s.ownership }
 
-// Node is where the guest was seen, "" where it was not.
+// Node returns where the guest was found, or "" if it was not.
 func (s Sight) Node() string { return s.node }
 
-// Config is what was read, nil where it could not be.
+// Config returns the guest's configuration, or nil if it could not be read.
 func (s Sight) Config() *guestconfig.Config { return s.config }
 
-// Detail says more about what was found, for a human.
+// Detail describes what was found, for use in messages.
 func (s Sight) Detail() string { return s.detail }
 
-// judge decides how a guest stands whose configuration was read.
+// judge determines a guest's ownership from its configuration.
 func judge(guest Guest, config *guestconfig.Config) Sight {
 	s := Sight{
 		node: config.Node, config: config, used: &atomic.Bool{},
@@ -170,7 +170,7 @@ func judge(guest Guest, config *guestconfig.Config) Sight {
 	case marked && guest.UID != "" && marker.UID == guest.UID:
 		s.ownership = Ours
 	case marked:
-		s.ownership, s.detail = Stranger, "it carries another guest's marker, uid "+marker.UID
+		s.ownership, s.detail = Stranger, "it has another guest's marker, uid "+marker.UID
 	case sameMachine(guest, config):
 		s.ownership = Damaged
 	case IsStub(guest, config):
@@ -178,14 +178,14 @@ func judge(guest Guest, config *guestconfig.Config) Sight {
 	case codec.HasMarker(config.Description()):
 		s.ownership, s.detail = Stranger, "its marker is a copy of another guest's"
 	default:
-		s.ownership, s.detail = Stranger, "it carries no marker"
+		s.ownership, s.detail = Stranger, "it has no marker"
 	}
 	return s
 }
 
-// sameMachine reports whether it is the guest that was seen before. The creation
-// time alone would not do: a clone inherits its template's. Of a container PVE
-// keeps nothing but the addresses that it made up for its network interfaces.
+// sameMachine reports whether the configuration matches the guest's fallback identity. The creation
+// time alone is not enough, because a clone inherits its template's. A container has no identity
+// other than the MAC addresses that PVE generated for it.
 func sameMachine(guest Guest, config *guestconfig.Config) bool {
 	if config.Kind == guestconfig.KindContainer {
 		return guest.MACs != "" && guest.MACs == config.MACs()
@@ -194,11 +194,10 @@ func sameMachine(guest Guest, config *guestconfig.Config) bool {
 		strings.EqualFold(guest.SMBIOSUUID, config.SMBIOSUUID()) && guest.CTime == config.CTime()
 }
 
-// IsStub reports whether the configuration is a place-holder of PVE's that may
-// stand for the guest. A clone begins as one: the marker appears with the first
-// disk or with the last. A destroyed VM ends as one, when its disks are gone
-// and its configuration not yet. A guest that was complete before is not the
-// one that is being made now.
+// IsStub reports whether the configuration is a PVE placeholder that may be the guest. A clone
+// starts as a placeholder, and its marker appears with the first disk or the last. A destroyed VM
+// ends as one, after its disks are deleted and before its configuration is. A guest that was
+// already complete cannot be the one that is being created now.
 func IsStub(guest Guest, config *guestconfig.Config) bool {
 	switch config.Lock() {
 	case "destroyed":
@@ -212,13 +211,13 @@ func IsStub(guest Guest, config *guestconfig.Config) bool {
 	}
 }
 
-// HasOwnership reports whether the gate refused a guest for how it stands.
+// HasOwnership reports whether err is an [*OwnershipError] with the given state.
 func HasOwnership(err error, ownership Ownership) bool {
 	var refused *OwnershipError
 	return errors.As(err, &refused) && refused.Ownership == ownership
 }
 
-// LockedError says that the guest is held by an operation of PVE.
+// LockedError reports that a PVE operation has locked the guest.
 type LockedError struct {
 	Kind guestconfig.Kind
 	VMID int

@@ -9,24 +9,23 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
-// Perform makes one mutation of a guest of ours: it asks the gate, makes the call, and
-// does both again while PVE's refusal is one that passes, as long as the context lives. A
-// permission that the caller holds already saves the first question; nil does not. It
-// returns the permission that was used last, for what the gate read; nil where that
-// refused.
+// Perform makes one mutation of a managed guest. It gets a permission from the gate and makes the
+// call, and repeats both on transient errors until the context ends. If own is not nil, it is used
+// for the first attempt. Perform returns the last permission used, which has the configuration that
+// the gate read, or nil if the gate denied it.
 func (g *Gate) Perform(ctx context.Context, guest Guest, own *Owned, call func(*Owned) error) (*Owned, error) {
 	return g.PerformAt(ctx, limiter.Site{}, guest, own, call)
 }
 
-// PerformAt is [Gate.Perform] for a heavy task, which waits until there is room for it. A
-// permission that grew old meanwhile is not used.
+// PerformAt is [Gate.Perform] for a heavy task, which waits for the limiter. A permission that
+// expires during the wait is replaced.
 func (g *Gate) PerformAt(ctx context.Context, at limiter.Site, guest Guest, own *Owned, call func(*Owned) error) (*Owned, error) {
 	var used *Owned
 	err := g.c.Retry(ctx, func() (again bool, err error) {
 		used = nil
 		err = g.c.Heavy(ctx, at, func(ctx context.Context) (err error) {
 			permit := own
-			own = nil // It is good for one call.
+			own = nil // A permission is valid for one call.
 			if permit == nil || permit.config == nil || at.Node != "" && permit.isLate(g.c.Clock.Now()) {
 				if permit, err = g.Own(ctx, guest); err != nil {
 					return err
@@ -40,9 +39,8 @@ func (g *Gate) PerformAt(ctx context.Context, at limiter.Site, guest Guest, own 
 	return used, err
 }
 
-// Power permits one power operation, or a change of the links: on a guest of ours, under
-// whatever marker of ours where its uid is not given, or, with foreign, on one in the fence
-// scope.
+// Power permits one power operation or link change on a managed guest. If the guest's UID is empty,
+// any of our markers is accepted. With foreign, the guest must be in the fence scope instead.
 func (g *Gate) Power(ctx context.Context, guest Guest, foreign bool) (PowerPermission, error) {
 	if foreign {
 		target, err := g.FenceTarget(ctx, guest)
@@ -58,8 +56,7 @@ func (g *Gate) Power(ctx context.Context, guest Guest, foreign bool) (PowerPermi
 	return own, nil
 }
 
-// ownMarked is [Gate.Own] for a guest whose uid need not be known: any marker of
-// ours will do.
+// ownMarked is like [Gate.Own], but accepts any of our markers if the guest's UID is empty.
 func (g *Gate) ownMarked(ctx context.Context, guest Guest) (*Owned, error) {
 	if err := g.CheckRange(guest); err != nil {
 		return nil, err
@@ -84,8 +81,8 @@ func markOf(config *guestconfig.Config) (codec.Marker, bool) {
 	return config.Marker()
 }
 
-// PerformPower makes one call with a permission, and again with another one of
-// [Gate.Power] while the refusal is one that passes.
+// PerformPower makes one call with a permission, and on transient errors repeats it with a new one
+// from [Gate.Power].
 func (g *Gate) PerformPower(ctx context.Context, guest Guest, foreign bool, permit PowerPermission, call func(PowerPermission) error) error {
 	return g.c.Retry(ctx, func() (again bool, err error) {
 		if permit == nil {
@@ -94,7 +91,7 @@ func (g *Gate) PerformPower(ctx context.Context, guest Guest, foreign bool, perm
 			}
 		}
 		err = call(permit)
-		permit = nil // It is good for one call.
+		permit = nil // A permission is valid for one call.
 		return apierrors.CanRetryGuardedChange(err), err
 	})
 }

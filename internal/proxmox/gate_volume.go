@@ -39,13 +39,13 @@ func (v *OwnedVolumes) open() (own *Owned, slots []string) {
 	return v.own, v.slots
 }
 
-// ForeignVolumeError is the gate's refusal of a volume that the guest does not own.
+// ForeignVolumeError reports that the guest does not own a volume in its configuration.
 type ForeignVolumeError struct {
 	Kind guestconfig.Kind
 	// VMID is the guest that has the volume in Slot.
 	VMID         int
 	Slot, Volume string
-	// Owner is the VMID that owns it, 0 where neither its name nor its storage reports one.
+	// Owner is the VMID that owns the volume, or 0 if neither its name nor its storage reports one.
 	Owner int
 }
 
@@ -87,7 +87,7 @@ func (g *Gate) OwnVolumes(ctx context.Context, own *Owned, slots ...string) (*Ow
 	return &OwnedVolumes{own, slots}, nil
 }
 
-// checkOwner wants the volume in a slot to belong to a VMID.
+// checkOwner returns an error unless the volume in a slot belongs to vmid.
 func (g *Gate) checkOwner(ctx context.Context, config *guestconfig.Config, slot string, vmid int) error {
 	volid := codec.VolumeIn(config.Get(slot))
 	if volid == "" {

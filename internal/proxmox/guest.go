@@ -16,13 +16,13 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
-// GuestService is what the services of both kinds of guests have in common.
+// GuestService has the calls that are common to VMs and containers.
 type GuestService struct {
 	c    *Client
 	kind guestconfig.Kind
 }
 
-// Guests is the service for a kind of guests.
+// Guests returns the service for a kind of guest.
 func (c *Client) Guests(kind guestconfig.Kind) *GuestService {
 	if kind == guestconfig.KindContainer {
 		return &c.Containers.GuestService
@@ -30,25 +30,25 @@ func (c *Client) Guests(kind guestconfig.Kind) *GuestService {
 	return &c.VMs.GuestService
 }
 
-// Pending reads the configuration of a guest of either kind: values in force,
-// pending changes and the digest in one call.
+// Pending reads a VM's or container's current values, pending changes and digest in one call.
 func (c *Client) Pending(ctx context.Context, kind guestconfig.Kind, node string, vmid int) (*guestconfig.Config, error) {
 	return c.Guests(kind).Pending(ctx, node, vmid)
 }
 
-// Status reads the state of a guest of either kind, paused or not. It is a
-// protected call: use it only where that is needed.
+// Status reads the status of a VM or container, including whether it is paused. This is a protected
+// call in PVE, so use it only where needed.
 func (c *Client) Status(ctx context.Context, kind guestconfig.Kind, node string, vmid int) (GuestStatus, error) {
 	return c.Guests(kind).Status(ctx, node, vmid)
 }
 
-// GuestStatus is a guest's state as its node sees it now.
+// GuestStatus is a guest's current state as its node reports it.
 type GuestStatus struct {
 	VMID int    `json:"vmid"`
 	Name string `json:"name"`
 	// Status is "running" or "stopped".
 	Status string `json:"status"`
-	// QMPStatus tells "paused" and others from "running"; only Status fills it.
+	// QMPStatus distinguishes "paused" and other states from "running". Only [GuestService.Status]
+	// sets it.
 	QMPStatus string     `json:"qmpstatus"`
 	Template  codec.Bool `json:"template"`
 	Lock      string     `json:"lock"`
@@ -56,45 +56,44 @@ type GuestStatus struct {
 	Tags   string    `json:"tags"`
 	Uptime codec.Int `json:"uptime"`
 	PID    codec.Int `json:"pid"`
-	// HA is what the HA manager makes of the guest; only Status fills it.
+	// HA is the guest's HA state. Only [GuestService.Status] sets it.
 	HA HAManaged `json:"ha"`
 }
 
-// Running reports whether the guest runs (or is paused).
+// Running reports whether the guest is running or paused.
 func (s GuestStatus) Running() bool { return s.Status == "running" }
 
-// Paused reports whether the guest's processors are stopped. Only a status read
-// by Status can tell.
+// Paused reports whether the guest's CPUs are stopped. It is valid only for a status read by
+// [GuestService.Status].
 func (s GuestStatus) Paused() bool { return s.QMPStatus == "paused" }
 
 // ConfigUpdate is a change of a guest's configuration.
 type ConfigUpdate struct {
 	Set map[string]string
-	// Delete returns keys to PVE's default; a disk becomes "unusedN".
+	// Delete resets keys to PVE's defaults. A disk becomes "unusedN".
 	Delete []string
 	// Revert drops pending changes.
 	Revert []string
 }
 
-// ShutdownOptions is how to shut a guest down.
+// ShutdownOptions configures a guest's shutdown.
 type ShutdownOptions struct {
-	// Timeout is how long the guest may take, whole seconds; 0 is PVE's default.
+	// Timeout is how long the guest may take, rounded up to whole seconds. 0 means PVE's default.
 	Timeout time.Duration
-	// ForceStop stops the guest when it has not shut down in time.
+	// ForceStop stops the guest if it does not shut down in time.
 	ForceStop bool
 }
 
-// DeleteOptions says what goes with the guest.
+// DeleteOptions selects what is deleted along with the guest.
 type DeleteOptions struct {
-	// Purge removes it from backup, replication and HA configuration too.
+	// Purge also removes the guest from the backup, replication and HA configuration.
 	Purge bool
-	// DestroyUnreferencedDisks removes volumes with its vmid that its
-	// configuration does not name.
+	// DestroyUnreferencedDisks deletes volumes that have the guest's VMID but are not in its
+	// configuration.
 	DestroyUnreferencedDisks bool
 }
 
-// OutOfRangeError is a guest id outside the client's range: refused before any
-// call.
+// OutOfRangeError reports a VMID outside the client's range. It is returned before any call.
 type OutOfRangeError struct {
 	VMID  int
 	Range VMIDRange
@@ -102,21 +101,21 @@ type OutOfRangeError struct {
 
 func (e *OutOfRangeError) Error() string {
 	if !e.Range.Configured() {
-		return fmt.Sprintf("cannot create guest %d: no range of guest ids is configured", e.VMID)
+		return fmt.Sprintf("cannot create guest %d: no VMID range is configured", e.VMID)
 	}
-	return fmt.Sprintf("guest id %d lies outside the range %s", e.VMID, e.Range)
+	return fmt.Sprintf("VMID %d is outside the range %s", e.VMID, e.Range)
 }
 
-// List reads the guests of the service's kind on a node, live. Guests that the
-// token may not read are left out.
+// List reads the guests of the service's kind on a node, bypassing the cache. It omits guests that
+// the token cannot read.
 func (s *GuestService) List(ctx context.Context, node string) ([]GuestStatus, error) {
 	var guests []GuestStatus
 	err := s.c.get(ctx, at("nodes", node, string(s.kind)), nil, &guests)
 	return guests, err
 }
 
-// Status reads a guest's state, paused or not. It is a protected call: use it only
-// where that is needed.
+// Status reads a guest's status, including whether it is paused. This is a protected call in PVE,
+// so use it only where needed.
 func (s *GuestService) Status(ctx context.Context, node string, vmid int) (GuestStatus, error) {
 	var status GuestStatus
 	err := s.c.get(ctx, s.path(node, vmid, "status", "current"), nil, &status)
@@ -138,8 +137,7 @@ func (s *GuestService) Config(ctx context.Context, node string, vmid int) (*gues
 	return config, nil
 }
 
-// Pending reads a guest's configuration: values in force, pending changes and the
-// digest in one call.
+// Pending reads a guest's current values, pending changes and digest in one call.
 func (s *GuestService) Pending(ctx context.Context, node string, vmid int) (*guestconfig.Config, error) {
 	var items []struct {
 		Key     string      `json:"key"`
@@ -171,30 +169,30 @@ func (s *GuestService) path(node string, vmid int, rest ...string) wire.Route {
 	return at(append([]string{"nodes", node, string(s.kind), strconv.Itoa(vmid)}, rest...)...)
 }
 
-// CloneRequest asks for a clone.
+// CloneRequest describes a clone to create.
 type CloneRequest struct {
-	// TemplateNode is where the template is, Template its vmid.
+	// TemplateNode is the template's node, and Template its VMID.
 	TemplateNode string
 	Template     int
 	NewID        int
 	Name         string
 	Description  string
-	// Target is the node for the clone, "" for the template's own; another
-	// node needs the template on a shared storage.
+	// Target is the clone's node, or "" for the template's node. Another node requires the template
+	// to be on shared storage.
 	Target string
-	// Storage and Format apply to full clones, the latter to those of VMs.
+	// Storage and Format apply to full clones, Format only to VMs.
 	Storage string
 	Pool    string
 	Full    bool
 	Format  string
 }
 
-// nameParams are what PVE calls a guest's name.
+// nameParams maps each kind of guest to the PVE parameter for its name.
 var nameParams = map[guestconfig.Kind]string{guestconfig.KindVM: "name", guestconfig.KindContainer: "hostname"}
 
-// Clone starts a clone. No guest of that id may exist, so it needs no
-// permission of the gate; an id outside the client's range is refused before
-// any call. The task carries the template's vmid, not the clone's.
+// Clone starts a clone. The VMID must be unused, so no permission from the gate is needed. A VMID
+// outside the client's range is rejected before any call. The task's UPID contains the template's
+// VMID, not the clone's.
 func (s *GuestService) Clone(ctx context.Context, r CloneRequest) (codec.UPID, error) {
 	if allowed := s.c.VMIDRange(); !allowed.Contains(r.NewID) {
 		return codec.UPID{}, &OutOfRangeError{VMID: r.NewID, Range: allowed}
@@ -211,25 +209,26 @@ func (s *GuestService) Clone(ctx context.Context, r CloneRequest) (codec.UPID, e
 	return s.c.startTask(ctx, http.MethodPost, s.path(r.TemplateNode, r.Template, "clone"), params)
 }
 
-// RestoreRequest asks for a guest that is made from a backup.
+// RestoreRequest describes a guest to restore from a backup.
 type RestoreRequest struct {
 	Node string
 	VMID int
-	// Archive is a volume of the content "backup".
+	// Archive is a volume with the content type "backup".
 	Archive string
-	// Name and Description take the place of the backup's.
+	// Name and Description override those in the backup.
 	Name, Description string
-	// Storage is for all volumes. "" leaves a VM's where the backup had them; a container
-	// needs one.
+	// Storage is the target for all volumes. If it is "", a VM's volumes go to their original
+	// storages. It is required for a container.
 	Storage string
 	Pool    string
 }
 
-// Restore starts the making of a guest from a backup, with network addresses of its own and
-// a system UUID of its own. No guest of that id may exist, so it needs no permission of the
-// gate; an id outside the client's range is refused before any call. The task carries the
-// new guest's id. PVE writes name and description when the data is there; where it fails it
-// removes a container, and leaves of a VM one without anything ([guestconfig.Config.IsBlank]).
+// Restore starts restoring a backup to a new guest, with new MAC addresses and a new system UUID.
+// The VMID must be unused, so no permission from the gate is needed. A VMID outside the client's
+// range is rejected before any call. The task's UPID contains the new VMID.
+//
+// PVE writes the name and description after it has restored the data. On failure it removes a
+// container, but leaves an empty VM behind ([guestconfig.Config.IsBlank]).
 func (s *GuestService) Restore(ctx context.Context, r RestoreRequest) (codec.UPID, error) {
 	if allowed := s.c.VMIDRange(); !allowed.Contains(r.VMID) {
 		return codec.UPID{}, &OutOfRangeError{VMID: r.VMID, Range: allowed}
@@ -248,29 +247,29 @@ func (s *GuestService) Restore(ctx context.Context, r RestoreRequest) (codec.UPI
 	return s.c.startTask(ctx, http.MethodPost, at("nodes", r.Node, string(s.kind)), params)
 }
 
-// Snapshot is a state that a guest can be brought back to.
+// Snapshot is a saved state that a guest can be rolled back to.
 type Snapshot struct {
 	Name        string `json:"name"`
 	Description string `json:"description"`
-	// Time is when it was made, seconds since 1970.
+	// Time is the creation time in Unix seconds.
 	Time codec.Int `json:"snaptime"`
-	// Memory is whether it holds that of a VM.
+	// Memory is set if the snapshot includes the VM's memory.
 	Memory codec.Bool `json:"vmstate"`
 }
 
-// Snapshots lists a guest's snapshots, the oldest first.
+// Snapshots lists a guest's snapshots, oldest first.
 func (s *GuestService) Snapshots(ctx context.Context, node string, vmid int) ([]Snapshot, error) {
 	var snapshots []Snapshot
 	if err := s.c.get(ctx, s.path(node, vmid, "snapshot"), nil, &snapshots); err != nil {
 		return nil, err
 	}
-	// That is PVE's name for the state of now.
+	// PVE lists the current state under this name.
 	snapshots = slices.DeleteFunc(snapshots, func(snapshot Snapshot) bool { return snapshot.Name == "current" })
 	slices.SortFunc(snapshots, func(a, b Snapshot) int { return cmp.Or(cmp.Compare(a.Time, b.Time), cmp.Compare(a.Name, b.Name)) })
 	return snapshots, nil
 }
 
-// SnapshotNames are the names of snapshots.
+// SnapshotNames returns the names of the snapshots.
 func SnapshotNames(snapshots []Snapshot) []string {
 	names := make([]string, len(snapshots))
 	for i, snapshot := range snapshots {
@@ -279,7 +278,7 @@ func SnapshotNames(snapshots []Snapshot) []string {
 	return names
 }
 
-// CanSnapshot reports whether all volumes of a guest are on storages that make snapshots.
+// CanSnapshot reports whether all of a guest's volumes are on storages that support snapshots.
 func (s *GuestService) CanSnapshot(ctx context.Context, node string, vmid int) (bool, error) {
 	var answer struct {
 		HasFeature codec.Bool `json:"hasFeature"`
@@ -288,8 +287,8 @@ func (s *GuestService) CanSnapshot(ctx context.Context, node string, vmid int) (
 	return bool(answer.HasFeature), err
 }
 
-// SnapshotsByVolume names the snapshots of a guest that refer to each volume or ISO image, by
-// volume id. It takes one call, and one more for each snapshot.
+// SnapshotsByVolume returns the names of a guest's snapshots that refer to each volume or ISO
+// image, by volume ID. It makes one call, plus one per snapshot.
 func (s *GuestService) SnapshotsByVolume(ctx context.Context, node string, vmid int) (map[string][]string, error) {
 	snapshots, err := s.Snapshots(ctx, node, vmid)
 	if err != nil {

@@ -14,15 +14,13 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
-// Every method of this file spends a permission of the gate: it makes one call,
-// and is not repeated once that may have reached PVE. When [CanResendChange] or
-// [IsNoWorker] holds for its error, the caller asks the gate anew and calls
-// again.
+// Every method in this file spends a permission from the gate on one call, which is not retried
+// once it may have reached PVE. If the error satisfies [CanResendChange] or [IsNoWorker], the
+// caller gets a new permission and calls again.
 
-// Update changes the configuration and returns when that is done. PVE refuses
-// when the configuration is no longer the one that the gate read
-// ([IsDigestMismatch]). A change that fails on a running VM, for it cannot be
-// made in flight, is pending all the same.
+// Update changes the configuration synchronously. PVE rejects the change if the configuration
+// differs from the one that the gate read ([IsDigestMismatch]). A change that fails because it
+// cannot be hotplugged into a running VM is still stored as pending.
 func (s *GuestService) Update(ctx context.Context, own *Owned, u ConfigUpdate) error {
 	params, err := u.params()
 	if err != nil {
@@ -38,8 +36,8 @@ func (s *GuestService) Update(ctx context.Context, own *Owned, u ConfigUpdate) e
 	return s.c.call(granted.guard(ctx, params), http.MethodPut, path, params, nil)
 }
 
-// Resize grows a volume to a size. A larger one already makes a VM's task fail, and
-// a container's call.
+// Resize grows a volume to a size. If the volume is already larger, the task fails for a VM, and
+// the call itself for a container.
 func (s *GuestService) Resize(ctx context.Context, volume *OwnedVolume, size codec.Size) (codec.UPID, error) {
 	own, slot := volume.open()
 	params := url.Values{"disk": {slot}, "size": {size.String()}}
@@ -58,20 +56,20 @@ func (s *GuestService) Delete(ctx context.Context, own *Owned, o DeleteOptions) 
 	return s.task(ctx, own, http.MethodDelete, nil, params, undigested)
 }
 
-// Start starts a guest. Starting a running one fails ([IsRunning]): a VM's in the
-// task, a container's in the call.
+// Start starts a guest. If it is already running, the task fails for a VM, and the call itself for
+// a container ([IsRunning]).
 func (s *GuestService) Start(ctx context.Context, p PowerPermission) (codec.UPID, error) {
 	return s.power(ctx, p, "start", nil)
 }
 
-// Stop stops a guest at once. Stopping a stopped VM succeeds, a stopped container
-// fails ([IsStopped]).
+// Stop stops a guest immediately. If it is already stopped, this succeeds for a VM and fails for a
+// container ([IsStopped]).
 func (s *GuestService) Stop(ctx context.Context, p PowerPermission) (codec.UPID, error) {
 	return s.power(ctx, p, "stop", nil)
 }
 
-// Shutdown asks a guest's system to shut down. Without ForceStop the task fails
-// when the system has not done so in time.
+// Shutdown asks a guest's OS to shut down. Without ForceStop, the task fails if it does not do so
+// in time.
 func (s *GuestService) Shutdown(ctx context.Context, p PowerPermission, o ShutdownOptions) (codec.UPID, error) {
 	params := within(o.Timeout)
 	if o.ForceStop {
@@ -85,19 +83,19 @@ func (s *GuestService) Suspend(ctx context.Context, p PowerPermission) (codec.UP
 	return s.power(ctx, p, "suspend", nil)
 }
 
-// Resume lets a paused guest go on.
+// Resume resumes a paused guest.
 func (s *GuestService) Resume(ctx context.Context, p PowerPermission) (codec.UPID, error) {
 	return s.power(ctx, p, "resume", nil)
 }
 
-// Reboot shuts a guest down and starts it, which applies pending changes. The task fails
-// when the system of a VM has not shut down in time ([IsStillRunning]), which is PVE's
-// minute for 0; a container is stopped hard then.
+// Reboot shuts a guest down and starts it, which applies pending changes. A timeout of 0 means
+// PVE's default of one minute. If the guest does not shut down in time, the task fails for a VM
+// ([IsStillRunning]), and a container is stopped forcibly.
 func (s *GuestService) Reboot(ctx context.Context, p PowerPermission, timeout time.Duration) (codec.UPID, error) {
 	return s.power(ctx, p, "reboot", within(timeout))
 }
 
-// within says how long a guest may take to shut down, in whole seconds.
+// within returns the parameters for a shutdown timeout, rounded up to whole seconds.
 func within(timeout time.Duration) url.Values {
 	params := url.Values{}
 	if timeout > 0 {
@@ -110,15 +108,15 @@ func (s *GuestService) power(ctx context.Context, p PowerPermission, verb string
 	return s.task(ctx, p, http.MethodPost, []string{"status", verb}, params, undigested)
 }
 
-// SnapshotRequest asks for a snapshot.
+// SnapshotRequest describes a snapshot to create.
 type SnapshotRequest struct {
 	Name, Description string
-	// Memory keeps that of a VM that runs, too.
+	// Memory includes the memory of a running VM.
 	Memory bool
 }
 
-// Snapshot makes a snapshot of a guest's volumes and configuration. A name that is taken
-// and a storage without snapshots fail in the task.
+// Snapshot creates a snapshot of a guest's volumes and configuration. The task fails if the name is
+// taken or a storage does not support snapshots.
 func (s *GuestService) Snapshot(ctx context.Context, own *Owned, r SnapshotRequest) (codec.UPID, error) {
 	params := url.Values{"snapname": {r.Name}}
 	setGiven(params, "description", r.Description)
@@ -138,33 +136,34 @@ func (s *GuestService) DescribeSnapshot(ctx context.Context, own *Owned, name, d
 	return s.c.call(granted.guard(ctx, nil), http.MethodPut, path, url.Values{"description": {description}}, nil)
 }
 
-// DeleteSnapshot removes a snapshot. One that is not there fails in the task.
+// DeleteSnapshot removes a snapshot. The task fails if it does not exist.
 func (s *GuestService) DeleteSnapshot(ctx context.Context, own *Owned, name string) (codec.UPID, error) {
 	return s.task(ctx, own, http.MethodDelete, []string{"snapshot", name}, nil, undigested)
 }
 
-// Rollback brings a guest back to a snapshot: PVE stops it, and what was written since is
-// lost. A VM whose memory is in the snapshot goes on with it. The notes stay as they are.
+// Rollback rolls a guest back to a snapshot. PVE stops the guest, and everything written since the
+// snapshot is lost. A VM resumes if the snapshot includes its memory. The notes are not rolled
+// back.
 func (s *GuestService) Rollback(ctx context.Context, own *Owned, name string) (codec.UPID, error) {
 	return s.task(ctx, own, http.MethodPost, []string{"snapshot", name, "rollback"}, nil, undigested)
 }
 
-// BackupRequest asks for a backup of one guest. Empty fields are PVE's defaults.
+// BackupRequest describes a backup of one guest. Empty fields use PVE's defaults.
 type BackupRequest struct {
 	Storage string
 	// Mode is "snapshot", "suspend" or "stop", Compress "zstd", "gzip", "lzo" or "0".
 	Mode, Compress string
-	// Notes may name {{guestname}}, {{vmid}}, {{node}} and {{cluster}}.
+	// Notes may contain {{guestname}}, {{vmid}}, {{node}} and {{cluster}}.
 	Notes string
-	// Protected keeps the backup from being removed.
+	// Protected protects the backup from removal.
 	Protected bool
-	// Keep says which of the guest's backups on the storage are kept, such as
-	// "keep-last=3"; it needs Datastore.Allocate there.
+	// Keep is the retention for the guest's backups on the storage, such as "keep-last=3". It needs
+	// Datastore.Allocate on the storage.
 	Keep string
 }
 
-// BackUp backs up a guest. What fails is told by the task's log: its exit status is "job
-// errors".
+// BackUp backs up a guest. On failure the task's exit status is only "job errors", and the cause is
+// in its log.
 func (s *GuestService) BackUp(ctx context.Context, own *Owned, r BackupRequest) (codec.UPID, error) {
 	granted, err := s.grantOf(own)
 	if err != nil {
@@ -172,7 +171,7 @@ func (s *GuestService) BackUp(ctx context.Context, own *Owned, r BackupRequest) 
 	}
 	params := url.Values{"vmid": {strconv.Itoa(granted.vmid)}}
 	for name, value := range map[string]string{
-		// A line's end and a backslash stand for themselves in the notes, as PVE writes them.
+		// Escape newlines and backslashes so that PVE writes them to the notes literally.
 		"notes-template": strings.NewReplacer(`\`, `\\`, "\n", `\n`).Replace(r.Notes),
 		"storage":        r.Storage, "mode": r.Mode, "compress": r.Compress, "prune-backups": r.Keep,
 	} {
@@ -184,10 +183,10 @@ func (s *GuestService) BackUp(ctx context.Context, own *Owned, r BackupRequest) 
 	return s.c.startTask(granted.guard(ctx, params), http.MethodPost, at("nodes", granted.node, "vzdump"), params)
 }
 
-// digestParam makes PVE refuse a change of what is no longer as it was read.
+// digestParam makes PVE reject a change if the configuration has changed since it was read.
 const digestParam = "digest"
 
-// digestUse tells the calls that take a digest.
+// digestUse says whether a call takes a digest.
 type digestUse bool
 
 const (
@@ -208,8 +207,7 @@ func (s *GuestService) task(ctx context.Context, p PowerPermission, method strin
 	return s.c.startTask(granted.guard(ctx, params), method, s.path(granted.node, granted.vmid, rest...), params)
 }
 
-// grantOf spends a permission, of which there may be none, or one for a guest of
-// the other kind.
+// grantOf spends a permission. It fails if the permission is nil or for the other kind of guest.
 func (s *GuestService) grantOf(p PowerPermission) (grant, error) {
 	if p == nil {
 		return grant{}, ErrNoPermission
@@ -221,7 +219,7 @@ func (s *GuestService) grantOf(p PowerPermission) (grant, error) {
 	return granted, err
 }
 
-// guard marks the call that the grant is spent on, see [guarded] and [timely].
+// guard marks the context of the call that spends the grant. See [wire.Guarded] and [wire.Timely].
 func (g grant) guard(ctx context.Context, params url.Values) context.Context {
 	if params.Has(digestParam) || g.read.IsZero() {
 		return wire.Guarded(ctx)
@@ -236,7 +234,7 @@ func (g grant) params(params url.Values, use digestUse) url.Values {
 	return params
 }
 
-// params are the parameters of a change. PVE refuses one that changes nothing.
+// params returns the parameters of the update. An empty update is an error, because PVE rejects it.
 func (u ConfigUpdate) params() (url.Values, error) {
 	params := url.Values{}
 	for key, value := range u.Set {
@@ -251,7 +249,7 @@ func (u ConfigUpdate) params() (url.Values, error) {
 		}
 	}
 	if len(params) == 0 {
-		return nil, errors.New("a change of a VM's configuration that changes nothing")
+		return nil, errors.New("the update of the guest's configuration contains no changes")
 	}
 	return params, nil
 }
