@@ -15,34 +15,34 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Found are the addresses of a guest's network devices, by slot.
+// Found contains the IP addresses of a guest's network devices, by slot.
 type Found struct {
-	// Stale means that who should know them was not asked or did not answer, so
-	// that they are the configured ones at best.
+	// Stale is set if the guest was not queried or did not respond. Slots then contains at most the
+	// configured addresses.
 	Stale bool
 	Slots map[string][]netip.Prefix
-	// Given is how each device is configured to have its addresses.
+	// Given is the configured addressing of each device.
 	Given map[string]Addressing
 }
 
-// Addressing is how a network device has its addresses.
+// Addressing describes how a network device gets its addresses.
 type Addressing struct {
 	Static []netip.Addr
-	// Leases4 and Leases6 are set where it gets one by DHCP, or by SLAAC.
+	// Leases4 and Leases6 are set if the device gets an address by DHCP or SLAAC.
 	Leases4, Leases6 bool
-	// Told is set where it has some that only the guest can tell.
+	// Told is set if the device has addresses that only the guest can report.
 	Told bool
 }
 
-// AddressingOf reads a property string with PVE's "ip" and "ip6".
+// AddressingOf parses the "ip" and "ip6" properties of a PVE property string.
 func AddressingOf(value string) Addressing {
 	ipv4, _ := settings.Prop{Name: "ip"}.Get(value)
 	ipv6, _ := settings.Prop{Name: "ip6"}.Get(value)
 	return ParseAddressing(ipv4, ipv6)
 }
 
-// ParseAddressing reads what is configured for each family: an address with its
-// prefix, or the way to get one.
+// ParseAddressing parses the setting of each address family: a CIDR address, or a method such as
+// "dhcp".
 func ParseAddressing(ipv4, ipv6 string) Addressing {
 	a := Addressing{Leases4: ipv4 == "dhcp", Leases6: ipv6 == "dhcp" || ipv6 == "auto"}
 	for _, text := range []string{ipv4, ipv6} {
@@ -55,7 +55,7 @@ func ParseAddressing(ipv4, ipv6 string) Addressing {
 	return a
 }
 
-// Configured are the addresses that the configuration gives.
+// Configured returns the static addresses in the configuration.
 func Configured(given map[string]Addressing) Found {
 	found := Found{Slots: map[string][]netip.Prefix{}, Given: given}
 	for slot, addressing := range given {
@@ -66,9 +66,8 @@ func Configured(given map[string]Addressing) Found {
 	return found
 }
 
-// AddByMAC adds what a guest reports to the devices that have these addresses of
-// their own, by MAC in upper case. Names of interfaces are the guest's own and say
-// nothing.
+// AddByMAC adds the addresses that a guest reports to the matching devices. slots maps uppercase
+// MAC addresses to slots. Interface names are ignored, because the guest chooses them.
 func (f Found) AddByMAC(slots map[string]string, interfaces []proxmox.AgentInterface) {
 	for _, each := range interfaces {
 		if slot, ours := slots[strings.ToUpper(each.MAC)]; ours {
@@ -77,8 +76,8 @@ func (f Found) AddByMAC(slots map[string]string, interfaces []proxmox.AgentInter
 	}
 }
 
-// Complete reports whether each device has the addresses that it is configured to
-// have; where nothing is configured, whether one has an IPv4 address.
+// Complete reports whether every device has its configured addresses. If none are configured, it
+// reports whether any device has an IPv4 address.
 func (f Found) Complete() bool {
 	for slot, given := range f.Given {
 		ipv4, ipv6 := f.reachable(slot)
@@ -102,10 +101,9 @@ func (f Found) Complete() bool {
 	return false
 }
 
-// reachable are the addresses of a slot by family, without those that nobody can
-// reach a guest by from elsewhere. The guest's own come first, as configured, then
-// in their order. One that wanders between guests, such as keepalived's, is mostly a
-// network of its own.
+// reachable returns a slot's addresses by family, omitting those that cannot be reached from
+// outside. Configured addresses come first, then the rest in reported order. Host addresses (/32,
+// /128) come last, because they are usually floating addresses such as keepalived's.
 func (f Found) reachable(slot string) (ipv4, ipv6 []netip.Addr) {
 	rank := func(prefix netip.Prefix) int {
 		switch {
@@ -130,16 +128,16 @@ func (f Found) reachable(slot string) (ipv4, ipv6 []netip.Addr) {
 	return ipv4, ipv6
 }
 
-// addressType is the type of what is reported of one network device.
+// addressType is the type of one element of the addresses attribute.
 var addressType = types.ObjectType{AttrTypes: map[string]attr.Type{
 	"mac": types.StringType, "ipv4": types.ListType{ElemType: types.StringType}, "ipv6": types.ListType{ElemType: types.StringType},
 }}
 
-// addressesUnknown are the attributes about addresses.
+// addressesUnknown lists the attributes that report addresses.
 var addressesUnknown = []string{"addresses", "addresses_stale", "ipv4_address", "ipv6_address"}
 
-// device is what is reported of a slot. Where the addresses are stale, those that were
-// known last stay.
+// device returns the addresses element for a slot. If f is stale, the last known addresses are
+// kept.
 func (f Found) device(slot, mac string, last attr.Value) attr.Value {
 	list := func(family string, addresses []netip.Addr) attr.Value {
 		var texts []string
@@ -157,8 +155,8 @@ func (f Found) device(slot, mac string, last attr.Value) attr.Value {
 	})
 }
 
-// reportAddresses writes the addresses into a state, where last is what was known of
-// them. With settle only what was to be known after apply.
+// reportAddresses writes the addresses to state; last is their previous value. With settle, it
+// fills in only the values that were unknown in the plan.
 func (k *Kind) reportAddresses(state settings.Document, config *guestconfig.Config, found Found, last attr.Value, settle bool) {
 	devices := map[string]attr.Value{}
 	for key, value := range Wanted(config) {
@@ -177,8 +175,8 @@ func (k *Kind) reportAddresses(state settings.Document, config *guestconfig.Conf
 	}
 }
 
-// settleAddresses fills in what was to be known after apply of the devices that were
-// planned: the CLI wants no others.
+// settleAddresses fills in the unknown values of the planned devices. It adds no devices, because
+// the CLI would reject them.
 func settleAddresses(planned, real map[string]attr.Value) map[string]attr.Value {
 	for slot, device := range planned {
 		fields, found := settings.Fields(device), settings.Fields(real[slot])
@@ -198,7 +196,7 @@ func settleAddresses(planned, real map[string]attr.Value) map[string]attr.Value 
 	return planned
 }
 
-// firstAddress is the first address of a family, in order of the slots; null for none.
+// firstAddress returns the first address of a family in slot order, or null.
 func firstAddress(devices map[string]attr.Value, family string) attr.Value {
 	for _, slot := range SortedSlots(devices) {
 		if addresses := settings.ItemsOf(settings.Fields(devices[slot])[family]); len(addresses) > 0 {
@@ -208,12 +206,12 @@ func firstAddress(devices map[string]attr.Value, family string) attr.Value {
 	return types.StringNull()
 }
 
-// SortedSlots are the slots of a map of devices, by number.
+// SortedSlots returns the slots of a device map in numeric order.
 func SortedSlots(devices map[string]attr.Value) []string {
 	return slices.SortedFunc(maps.Keys(devices), func(a, b string) int { return cmp.Or(len(a)-len(b), strings.Compare(a, b)) })
 }
 
-// MACs are the addresses of a guest's network devices, by slot, as a state has them.
+// MACs returns the MAC addresses in the state, by slot.
 func MACs(state settings.Document) map[string]string {
 	macs := map[string]string{}
 	for slot, device := range settings.Entries(state.Values["addresses"]) {

@@ -22,69 +22,68 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// Apply is one apply of a guest, which creates or updates it: what Terraform handed over,
-// and how far it has come.
+// Apply is one create or update of a guest: Terraform's request and the progress so far.
 type Apply struct {
 	Kind                *Kind
 	Client              *proxmox.Client
 	Config, Plan, State settings.Document
 	Applied             settings.Applied
-	// Known are the slots of the volumes that go with the guest.
+	// Known lists the slots of the volumes that are destroyed with the guest.
 	Known    []string
 	Defaults tfbase.Defaults
 	Diags    *diag.Diagnostics
-	// Private keeps what the next run has to know beside the state.
+	// Private writes the private state.
 	Private tfbase.PrivateWriter
 
-	// First is set until the guest has been finished once: it is still to be
-	// started.
+	// First is set until the guest has been fully provisioned once, so its first start is still
+	// due.
 	First bool
 	Guest proxmox.Guest
-	// Grown are the sizes that volumes were grown to, by slot.
+	// Grown contains the sizes that volumes were grown to, by slot.
 	Grown map[string]codec.Size
-	// Latest is the guest's configuration as it was read last.
+	// Latest is the most recently read configuration of the guest.
 	Latest *guestconfig.Config
-	// Started is set once the apply has started the guest, or restarted it.
+	// Started is set once the apply has started or restarted the guest.
 	Started bool
-	// Configured is set once the configuration was written.
+	// Configured is set once the configuration has been written.
 	Configured bool
 
-	// action and timeout are what the apply does, for an error, and how long it may take.
+	// action names the operation in errors; timeout limits its duration.
 	action  string
 	timeout time.Duration
-	// result and identity are those of the response.
+	// result and identity point into the response.
 	result   *tfsdk.State
 	identity *tfsdk.ResourceIdentity
-	// task made the guest and may still run; made is set once it is there.
+	// task is the creation task, which may still be running. made is set once the guest exists.
 	task codec.UPID
 	made bool
-	// permission was granted and not used yet.
+	// permission has been granted and not yet used.
 	permission *proxmox.Owned
-	// unspent is that of the last configuration write, where it had nothing to change.
+	// unspent is the permission of the last configuration write, if that had nothing to change.
 	unspent *proxmox.Owned
-	// completion can be made along with the first start; nil where there was none.
+	// completion is prepared by the first start. It is nil if there was no start.
 	completion *proxmox.Completion
-	// reached is the power that the apply brought the guest to; "" where it did
-	// not touch it.
+	// reached is the power state that the apply brought the guest to, or "" if it did not change
+	// it.
 	reached string
-	// found are the addresses, where they were asked for before the end.
+	// found caches the addresses if they were read before the apply ended.
 	found *Found
-	// rests is set where a guest that is made anew is not started, since it did not
-	// run before: its marker says so.
+	// rests is set if a recreated guest stays stopped because, according to its marker, it was not
+	// running before.
 	rests bool
-	// marked is set once the apply wrote the marker into a guest without one.
+	// marked is set once the apply has written the marker to a guest that had none.
 	marked bool
-	// released is set where the guest was taken out of HA and replication to be made anew.
+	// released is set if the guest was removed from HA and replication in order to be recreated.
 	released bool
-	// around are the attributes of HA and replication that were written.
+	// around contains the HA and replication attributes that were written.
 	around map[string]attr.Value
-	// placements are those of the run; nil in an update.
+	// placements is shared by the whole run. It is nil in an update.
 	placements *placements
-	// unread are settings that could not be read for the state.
+	// unread is the error for settings that could not be read into the state.
 	unread error
 }
 
-// BeginCreate begins with what a guest is to be made from. It returns nil after an error.
+// BeginCreate starts the Apply for a create request. It returns nil on error.
 func (r *Resource) BeginCreate(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) *Apply {
 	diags := &resp.Diagnostics
 	client := r.Client(diags)
@@ -100,8 +99,7 @@ func (r *Resource) BeginCreate(ctx context.Context, req resource.CreateRequest, 
 	return a.within(a.Plan.Timeouts().Create(ctx, r.Data.Timeouts.Create))
 }
 
-// BeginUpdate begins with a guest that there is, finished or not. It returns nil after
-// an error.
+// BeginUpdate starts the Apply for an existing guest, provisioned or not. It returns nil on error.
 func (r *Resource) BeginUpdate(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) *Apply {
 	diags := &resp.Diagnostics
 	client := r.Client(diags)
@@ -131,8 +129,7 @@ func (a *Apply) within(timeout time.Duration, problems diag.Diagnostics) *Apply 
 	return a
 }
 
-// WaitError is a wait that ended before what was waited for: the guest itself
-// is finished.
+// WaitError reports a wait that failed or timed out. The guest itself is fully configured.
 type WaitError struct {
 	What string
 	Err  error
@@ -140,10 +137,10 @@ type WaitError struct {
 
 func (e *WaitError) Error() string { return "waiting for " + e.What + ": " + e.Err.Error() }
 
-// Unwrap returns what ended the wait.
+// Unwrap returns the error that ended the wait.
 func (e *WaitError) Unwrap() error { return e.Err }
 
-// outcome says whether the wait timed out or failed.
+// outcome describes whether the wait timed out or failed.
 func (e *WaitError) outcome() string {
 	if errors.Is(e.Err, context.DeadlineExceeded) {
 		return "timed out waiting for " + e.What
@@ -151,8 +148,8 @@ func (e *WaitError) outcome() string {
 	return "failed to wait for " + e.What
 }
 
-// lastWriteError is the last write of a creation that was not made: the guest
-// is finished, and still says that it is not.
+// lastWriteError reports that the final write of a create failed: the guest is complete, but its
+// marker still shows it as unfinished.
 type lastWriteError struct {
 	kind guestconfig.Kind
 	err  error
@@ -168,13 +165,11 @@ func (e *lastWriteError) Unwrap() error { return e.err }
 // error.
 const OnTimeoutFail = "fail"
 
-// Run does the work within the resource's timeout, and reports whether the guest is
-// finished.
+// Run calls work within the resource's timeout, and reports whether the guest is finished.
 //
-// Terraform saves what Create returns only when it returns, and taints what it
-// returns with an error. So an apply that was cancelled or ran out of time once the
-// guest was begun, and a wait that led to nothing, end with a warning: the guest is
-// in state, and the next apply finishes it.
+// Terraform saves state only when Create returns, and taints the resource if it returns an error.
+// So a cancellation or timeout after creation has started, and a failed wait, produce a warning
+// instead: the guest is saved in the state, and the next apply finishes it.
 func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool {
 	bounded, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
@@ -210,7 +205,7 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 	return false
 }
 
-// wayOut tells of a new guest that failed after it was made how to keep it.
+// wayOut returns advice on how to keep a new guest whose apply failed after it was created.
 func (a *Apply) wayOut() []string {
 	if !a.made || a.State.Exists() {
 		return nil
@@ -219,7 +214,7 @@ func (a *Apply) wayOut() []string {
 		"To keep it instead, fix the cause, run `terraform untaint` with the resource's address, and apply again.", a.Kind.title(), a.Guest.VMID)}
 }
 
-// Take takes over a guest that was made, or began to be; err is passed on.
+// Take records a guest that was fully or partly created, and returns err.
 func (a *Apply) Take(created lifecycle.Created, err error) error {
 	if created.Guest.VMID != 0 {
 		a.Guest = created.Guest
@@ -245,13 +240,13 @@ func (a *Apply) Take(created lifecycle.Created, err error) error {
 	return err
 }
 
-// Resume waits until a guest is there whose creation an earlier run began.
+// Resume waits for a creation that an earlier run started.
 func (a *Apply) Resume(ctx context.Context) error {
 	return a.Take(lifecycle.ResumeClone(ctx, a.Client, a.Guest, a.task))
 }
 
-// Complete says in a new guest's marker that it is finished. That is the last call of
-// all: a run that is killed before it leaves a guest that the next one finds.
+// Complete marks a new guest as finished in its marker. It must be the last call, so that a run
+// killed earlier leaves a guest that the next run finds.
 func (a *Apply) Complete(ctx context.Context) error {
 	if a.Latest != nil {
 		a.found = new(a.findAddresses(ctx))
@@ -265,7 +260,7 @@ func (a *Apply) Complete(ctx context.Context) error {
 	return nil
 }
 
-// mark writes the marker into a guest that has none, where that is planned.
+// mark writes the marker to an unmarked guest, if that is planned.
 func (a *Apply) mark(ctx context.Context) error {
 	if settings.IsTrue(a.State.Values["marked"]) || !settings.IsTrue(a.Plan.Values["marked"]) {
 		return nil
@@ -277,15 +272,15 @@ func (a *Apply) mark(ctx context.Context) error {
 	return nil
 }
 
-// Moves reports whether the guest is to be on another node.
+// Moves reports whether the plan puts the guest on another node.
 func (a *Apply) Moves() bool {
 	target := a.Plan.Text("node")
 	return target != "" && a.Guest.Node != "" && target != a.Guest.Node
 }
 
-// Reach brings the guest into the pool and to the node that are planned, has the ownership
-// gate permit the next change there, and returns the configuration that the gate has read.
-// storage is for the volumes that have to be copied, "" for the one of the same name there.
+// Reach moves the guest to the planned pool and node, obtains a permission for the next change, and
+// returns the configuration that the gate read. storage is the target for volumes that must be
+// copied; "" means the storage of the same name.
 func (a *Apply) Reach(ctx context.Context, storage string) (*guestconfig.Config, error) {
 	if pool := a.Plan.Text("pool"); a.State.Exists() && pool != "" && pool != a.State.Text("pool") {
 		if err := lifecycle.JoinPool(ctx, a.Client, a.Guest, pool); err != nil {
@@ -308,7 +303,7 @@ func (a *Apply) Reach(ctx context.Context, storage string) (*guestconfig.Config,
 	return config, a.checkRestored(config)
 }
 
-// Permit has the gate permit the next change, unless a permission is left, and returns the
+// Permit obtains a permission for the next change, unless an unused one is left, and returns the
 // configuration that the gate read.
 func (a *Apply) Permit(ctx context.Context) (*guestconfig.Config, error) {
 	if a.permission == nil {
@@ -322,20 +317,20 @@ func (a *Apply) Permit(ctx context.Context) (*guestconfig.Config, error) {
 	return a.permission.Config(), nil
 }
 
-// Spend hands out the permission that is left, once.
+// Spend returns the unused permission, if any, and clears it.
 func (a *Apply) Spend() *proxmox.Owned {
 	permission := a.permission
 	a.permission = nil
 	return permission
 }
 
-// note remembers where the guest is and what tells it apart.
+// note records the guest's node and fallback identity.
 func (a *Apply) note(config *guestconfig.Config) {
 	a.Guest.Node = config.Node
 	a.Guest.SMBIOSUUID, a.Guest.CTime, a.Guest.MACs = config.SMBIOSUUID(), config.CTime(), config.MACs()
 }
 
-// read reads the configuration once more, for the state.
+// read rereads the configuration for the state.
 func (a *Apply) read(ctx context.Context) error {
 	config, err := a.Client.Pending(ctx, a.Kind.Kind, a.Guest.Node, a.Guest.VMID)
 	if err != nil {
@@ -346,5 +341,5 @@ func (a *Apply) read(ctx context.Context) error {
 	return nil
 }
 
-// Progress passes the lines of a task's log on to Terraform's log.
+// Progress returns a function that forwards task log lines to Terraform's log.
 func (a *Apply) Progress(ctx context.Context) func(string) { return progress(ctx) }

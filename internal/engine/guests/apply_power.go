@@ -12,7 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Start brings a new guest to its first power, and then under HA and replication.
+// Start sets a new guest's initial power state, then configures HA and replication.
 func (a *Apply) Start(ctx context.Context) error {
 	if err := a.start(ctx); err != nil {
 		return err
@@ -20,8 +20,8 @@ func (a *Apply) Start(ctx context.Context) error {
 	return a.surround(ctx)
 }
 
-// start brings a new guest to its first power. A new one is stopped; what an earlier run left
-// may be anything.
+// start sets a new guest's initial power state. A newly created guest is stopped; one left by an
+// earlier run may be in any state.
 func (a *Apply) start(ctx context.Context) error {
 	want := lifecycle.PowerState(a.Plan.Text("power"))
 	switch {
@@ -43,9 +43,9 @@ func (a *Apply) start(ctx context.Context) error {
 	return nil
 }
 
-// ChangeStopped stops a guest that runs, changes it and starts it again, also where the
-// change fails. It says of itself meanwhile that it is unfinished: a run that is killed
-// leaves a guest that the next one starts.
+// ChangeStopped stops a running guest, calls change, and starts the guest again even if change
+// fails. The guest is marked as unfinished in the meantime, so that the next run starts it if this
+// one is killed.
 func (a *Apply) ChangeStopped(ctx context.Context, change func(context.Context) error) error {
 	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		marker := codec.Marker{UID: a.Guest.UID, VMID: a.Guest.VMID, Creating: true, Source: lifecycle.Reopened}
@@ -64,9 +64,9 @@ func (a *Apply) ChangeStopped(ctx context.Context, change func(context.Context) 
 	return errors.Join(err, a.Complete(ctx))
 }
 
-// Prepare makes a finished guest ready for a change. It writes a marker that is missing.
-// What is to stop does so first: then nothing has to wait for its next start, and a
-// container's volumes can move.
+// Prepare readies a provisioned guest for an update. It writes a missing marker. If the plan stops
+// the guest, it does so first, so that no change stays pending and a container's volumes can be
+// moved.
 func (a *Apply) Prepare(ctx context.Context) error {
 	if err := a.mark(ctx); err != nil {
 		return err
@@ -77,9 +77,9 @@ func (a *Apply) Prepare(ctx context.Context) error {
 	return nil
 }
 
-// BringUp brings a guest that was changed to any other power that is planned, and under HA
-// and replication. Where changes wait for its next start, it restarts the guest if the plan
-// says so, and reports that; otherwise it tells what waits.
+// BringUp applies any planned power state other than stopped to an updated guest, then configures
+// HA and replication. If changes are pending, it reboots the guest if the plan allows that, and
+// otherwise warns about them.
 func (a *Apply) BringUp(ctx context.Context) (restarted bool, err error) {
 	if want := a.Plan.Text("power"); powers(a.Plan, a.State) && want != PowerStopped {
 		if err := a.Power(ctx, lifecycle.PowerState(want)); err != nil {
@@ -106,7 +106,7 @@ func (a *Apply) BringUp(ctx context.Context) (restarted bool, err error) {
 	return true, a.read(ctx)
 }
 
-// Power brings the guest to another power.
+// Power changes the guest's power state.
 func (a *Apply) Power(ctx context.Context, want lifecycle.PowerState) error {
 	before, err := lifecycle.Power(ctx, a.Client, a.Guest, nil, want, a.PowerOptions(ctx))
 	if err != nil {
@@ -117,14 +117,14 @@ func (a *Apply) Power(ctx context.Context, want lifecycle.PowerState) error {
 	return nil
 }
 
-// PowerOptions is how to change the guest's power.
+// PowerOptions returns the planned options for power changes.
 func (a *Apply) PowerOptions(ctx context.Context) lifecycle.PowerOptions {
 	options := lifecycle.PowerOptions{Progress: progress(ctx)}
 	options.ShutdownTimeout, options.ForceStop = Stopping(a.Plan)
 	return options
 }
 
-// Status is the power that the guest has as far as the apply knows.
+// Status returns the guest's last known power state.
 func (a *Apply) Status() string {
 	return cmp.Or(a.reached, a.State.Text("status"))
 }

@@ -17,8 +17,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// Result is the state after an apply: what was planned, and what was found out. What
-// only one kind has may still be unknown in it.
+// Result returns the state after an apply: the plan, completed with what was read. Attributes
+// specific to VMs or containers may still be unknown.
 func (a *Apply) Result(ctx context.Context, finished bool) settings.Document {
 	state := a.Plan.Clone()
 	r := &settings.Reader{Purpose: settings.Settling}
@@ -44,7 +44,8 @@ func (a *Apply) Result(ctx context.Context, finished bool) settings.Document {
 	return state
 }
 
-// Save writes a result. Every value in it is known then, whatever the apply came to.
+// Save writes a result to the response. It leaves no unknown values, whatever the outcome of the
+// apply.
 func (a *Apply) Save(ctx context.Context, state settings.Document) {
 	Settle(state, "status", a.Status())
 	if state.Values[settings.AppliedName].IsUnknown() {
@@ -62,8 +63,8 @@ func (a *Apply) Save(ctx context.Context, state settings.Document) {
 	SaveIdentity(ctx, a.identity, state, a.Diags)
 }
 
-// saveUnread gives the devices and addresses that were to be known after apply where the
-// guest was not read since: those of before.
+// saveUnread fills in unknown devices and addresses from the prior state, for a guest that was not
+// read again.
 func (a *Apply) saveUnread(state settings.Document) {
 	if planned := settings.Entries(state.Values["devices"]); planned != nil {
 		state.Values["devices"] = types.MapValueMust(types.StringType, settleDevices(planned, settings.Entries(a.State.Values["devices"])))
@@ -73,7 +74,7 @@ func (a *Apply) saveUnread(state settings.Document) {
 	}
 }
 
-// saveAddresses fills the addresses that were to be known after apply.
+// saveAddresses fills in the addresses that were unknown in the plan.
 func (a *Apply) saveAddresses(ctx context.Context, state settings.Document) {
 	if !state.Values["addresses_stale"].IsUnknown() {
 		return
@@ -85,15 +86,15 @@ func (a *Apply) saveAddresses(ctx context.Context, state settings.Document) {
 	a.Kind.reportAddresses(state, a.Latest, *found, a.State.Values["addresses"], true)
 }
 
-// findAddresses asks a guest that runs, unless it has just been started and nobody
-// waited for it: then it has none yet.
+// findAddresses queries a running guest for its addresses. It skips the query if the guest was just
+// started without a wait, since it has none yet.
 func (a *Apply) findAddresses(ctx context.Context) Found {
 	asks := a.Status() == PowerRunning && (Waits(a.Plan) || !a.Started)
 	return a.Kind.Addresses(ctx, a.Client, a.Latest, a.Plan, asks)
 }
 
-// SaveFailed keeps the state of before an update that failed, but for what has
-// certainly changed: where the guest is, and whose.
+// SaveFailed keeps the prior state after a failed update, except for what has certainly changed,
+// such as the guest's node and marker.
 func (a *Apply) SaveFailed(ctx context.Context) {
 	state := a.State.Clone()
 	if a.Guest.Node != "" {
@@ -108,14 +109,14 @@ func (a *Apply) SaveFailed(ctx context.Context) {
 	a.SavePrivate(ctx)
 }
 
-// Settle gives a text that was to be known after apply.
+// Settle sets a string attribute if it is unknown and value is not empty.
 func Settle(d settings.Document, name, value string) {
 	if d.Values[name].IsUnknown() && value != "" {
 		d.Values[name] = types.StringValue(value)
 	}
 }
 
-// SavePrivate writes what the next run has to know beside the state.
+// SavePrivate writes the private state.
 func (a *Apply) SavePrivate(ctx context.Context) {
 	if a.marked {
 		tfbase.DropPrivate(ctx, a.Private, privateAdopting, a.Diags)
@@ -131,15 +132,15 @@ func (a *Apply) SavePrivate(ctx context.Context) {
 	saveBirth(ctx, a.Private, a.Guest, a.Diags)
 }
 
-// saveApplied notes what the next run has to know of this one.
+// saveApplied records which settings were applied, for the next run.
 func (a *Apply) saveApplied(state settings.Document) {
 	if a.Configured {
 		state.Values[settings.AppliedName] = a.Kind.given(a.Config).Value(a.knownDisks())
 	}
 }
 
-// knownDisks are the slots of the volumes that go with the guest: of a new one all
-// that it has.
+// knownDisks returns the slots of the volumes that are destroyed with the guest. For a new guest,
+// that is all of them.
 func (a *Apply) knownDisks() []string {
 	known := slices.Clone(a.Known)
 	for _, g := range a.Kind.Table.Groups {
@@ -154,14 +155,13 @@ func (a *Apply) knownDisks() []string {
 	return slices.Compact(known)
 }
 
-// SaveIdentity writes the identity, which Terraform 1.12 and newer know.
+// SaveIdentity writes the resource identity (Terraform 1.12 and later).
 func SaveIdentity(ctx context.Context, identity *tfsdk.ResourceIdentity, state settings.Document, diags *diag.Diagnostics) {
 	tfbase.SetIdentity(ctx, identity, map[string]attr.Value{"vmid": state.Values["vmid"], "uid": state.Values["uid"]}, diags)
 }
 
-// settleDevices gives the devices that were to be known after apply. The CLI wants
-// those that were planned, and no others: what somebody else did meanwhile shows at the
-// next refresh.
+// settleDevices fills in the devices that were unknown in the plan. The CLI accepts only planned
+// devices, so concurrent outside changes show up at the next refresh.
 func settleDevices(planned, real map[string]attr.Value) map[string]attr.Value {
 	for slot, device := range planned {
 		if !device.IsUnknown() {
@@ -175,8 +175,8 @@ func settleDevices(planned, real map[string]attr.Value) map[string]attr.Value {
 	return planned
 }
 
-// report fills the attributes that show the guest's configuration. With settle
-// only those that were to be known after apply.
+// report sets the computed attributes that reflect the guest's configuration. With settle, it fills
+// in only those that were unknown in the plan.
 func (k *Kind) report(state settings.Document, config *guestconfig.Config, settle bool) {
 	set := func(name string, value attr.Value) {
 		if !settle || state.Values[name].IsUnknown() {

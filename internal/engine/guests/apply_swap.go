@@ -7,8 +7,9 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 )
 
-// SwapDisks stops a VM that has new disks staged, and swaps them in. It returns the marker's note.
-// resumed is set where an earlier run began the reinstall, and may have stopped the VM for it.
+// SwapDisks stops a VM that has new disks staged and swaps them in. It returns the swap recorded in
+// the marker. resumed is set if an earlier run started the reinstall, and so may have stopped the
+// VM.
 func (a *Apply) SwapDisks(ctx context.Context, resumed bool) (lifecycle.Swap, error) {
 	config, err := a.Permit(ctx)
 	if err != nil {
@@ -18,7 +19,8 @@ func (a *Apply) SwapDisks(ctx context.Context, resumed bool) (lifecycle.Swap, er
 	if !lifecycle.HasStaged(config) {
 		return swap, nil
 	}
-	// The copy may have taken long: a VM that was stopped or fenced meanwhile is not started.
+	// The copy may have taken a long time. A VM that was stopped or fenced in the meantime is not
+	// started.
 	wasUp, err := lifecycle.StopIfUp(ctx, a.Client, a.Guest, a.Spend(), a.PowerOptions(ctx))
 	if err != nil {
 		return swap, fmt.Errorf("stop it for its new disks: %w", err)
@@ -30,8 +32,7 @@ func (a *Apply) SwapDisks(ctx context.Context, resumed bool) (lifecycle.Swap, er
 	return swap, nil
 }
 
-// StartAfterSwap brings a reinstalled VM to the power that is planned, or else to the one that it
-// had before.
+// StartAfterSwap brings a reinstalled VM to the planned power state, or else to its previous one.
 func (a *Apply) StartAfterSwap(ctx context.Context, swap lifecycle.Swap) error {
 	want := a.Plan.Text("power")
 	switch {

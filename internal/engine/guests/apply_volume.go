@@ -36,7 +36,7 @@ func (a *Apply) Grow(ctx context.Context, config *guestconfig.Config, sizes map[
 	return nil
 }
 
-// tooSmall are the slots whose volumes are smaller than configured, sorted.
+// tooSmall returns the sorted slots whose volumes are smaller than configured.
 func tooSmall(config *guestconfig.Config, sizes map[string]attr.Value) ([]string, error) {
 	var slots []string
 	for _, slot := range slices.Sorted(maps.Keys(sizes)) {
@@ -45,7 +45,7 @@ func tooSmall(config *guestconfig.Config, sizes map[string]attr.Value) ([]string
 		switch {
 		case !settings.IsKnown(sizes[slot]) || !exists || real == nil || real.Satisfies(size):
 		case size < *real:
-			return nil, fmt.Errorf("%s has %s, more than the %s configured: volumes never shrink", slot, *real, size)
+			return nil, fmt.Errorf("%s is %s, larger than the configured %s: volumes cannot shrink", slot, *real, size)
 		default:
 			slots = append(slots, slot)
 		}
@@ -60,8 +60,8 @@ func (a *Apply) checkSize(ctx context.Context, before *guestconfig.Config, slot 
 		return err
 	}
 	real, _ := config.SizeOf(slot)
-	// A resize to the size that a volume has already succeeds, and leaves a stale size= as it is.
-	// The next write of the slot corrects that.
+	// Resizing a volume to its current size succeeds, but leaves a stale size= unchanged. The next
+	// write to the slot corrects it.
 	if stale := config.Get(slot) == before.Get(slot); stale || real == nil || real.Satisfies(size) {
 		return nil
 	}

@@ -17,8 +17,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Wanted are a configuration's values with pending changes merged in, and the
-// description without its marker.
+// Wanted returns a configuration's values with pending changes merged in and the marker removed
+// from the description.
 func Wanted(config *guestconfig.Config) map[string]string {
 	values := maps.Clone(config.Current)
 	if values == nil {
@@ -32,8 +32,8 @@ func Wanted(config *guestconfig.Config) map[string]string {
 	return values
 }
 
-// Configure writes the configuration. What PVE refuses, or a node does not know,
-// is the caller's to judge by the error.
+// Configure writes the configuration. The caller interprets the error if PVE rejects a value or the
+// node does not know a key.
 func (a *Apply) Configure(ctx context.Context, build func(*guestconfig.Config) (proxmox.ConfigUpdate, error)) error {
 	own := a.Spend()
 	before, err := lifecycle.Configure(ctx, a.Client, a.Guest, own, build)
@@ -46,8 +46,8 @@ func (a *Apply) Configure(ctx context.Context, build func(*guestconfig.Config) (
 	return err
 }
 
-// Writer compares what is configured with what was read, and asks create for the
-// first value of a slot that the guest lacks.
+// Writer compares the Terraform configuration with the guest's. It calls create for the initial
+// value of a slot that the guest lacks.
 func (a *Apply) Writer(config *guestconfig.Config, create func(g *settings.Group, slot string, planned map[string]attr.Value) (string, error)) (*settings.Writer, error) {
 	real := Wanted(config)
 	w := &settings.Writer{Applied: a.applied(), Real: real, Now: maps.Clone(real), Create: func(g *settings.Group, slot string, planned attr.Value) (string, error) {
@@ -57,9 +57,9 @@ func (a *Apply) Writer(config *guestconfig.Config, create func(g *settings.Group
 	return w, errors.Join(w.Problems...)
 }
 
-// applied are the paths of what was applied, and of what is configured and, by the
-// state, holds already: an imported guest's defaults are not written out, some of
-// which PVE takes from root alone.
+// applied returns the paths that were applied before, plus the configured paths whose planned value
+// is already in the state. This avoids writing out an imported guest's defaults, some of which PVE
+// accepts only from root.
 func (a *Apply) applied() settings.Applied {
 	applied := settings.Applied{}
 	maps.Copy(applied, a.Applied)
@@ -71,15 +71,15 @@ func (a *Apply) applied() settings.Applied {
 	return applied
 }
 
-// ConfigUpdate turns what was compared into one change, the marker kept in the
-// description, and notes the volumes that it makes.
+// ConfigUpdate turns the result of a comparison into one update, keeps the marker in the
+// description, and records the volumes that the update creates.
 func (a *Apply) ConfigUpdate(w *settings.Writer, config *guestconfig.Config, marker codec.Marker) (proxmox.ConfigUpdate, error) {
 	description, err := codec.JoinDescription(w.Now["description"], marker)
 	if err != nil {
 		return proxmox.ConfigUpdate{}, err
 	}
 	if a.State.Exists() && !a.First && a.State.Values[tagsName].Equal(a.Plan.Values[tagsName]) {
-		w.Now[tagsName] = w.Real[tagsName] // PVE may have them in lower case.
+		w.Now[tagsName] = w.Real[tagsName] // PVE may have lowercased them.
 	}
 	w.Now["description"], w.Real["description"] = description, strings.TrimRight(config.Description(), "\n")
 	update := w.Update()
@@ -87,7 +87,7 @@ func (a *Apply) ConfigUpdate(w *settings.Writer, config *guestconfig.Config, mar
 	return update, nil
 }
 
-// Removed are the slots of a map that were applied and are no longer configured.
+// Removed returns the slots of a map attribute that were applied and are no longer configured.
 func Removed(name string, applied settings.Applied, config settings.Document) []string {
 	configured := config.Values[name]
 	if configured != nil && configured.IsUnknown() {

@@ -16,9 +16,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// around are the settings that PVE keeps beside a guest's configuration: whether HA manages
-// it, and where its volumes are copied to. They have calls of their own, and are read only
-// of guests that have them in the state.
+// around groups the settings that PVE stores outside a guest's configuration: HA and replication.
+// They have their own API calls, and are read only for guests that have them in the state.
 var around = &settings.Group{Groups: []*settings.Group{haGroup, replicationGroup}}
 
 var haGroup = &settings.Group{
@@ -49,7 +48,7 @@ var haGroup = &settings.Group{
 		{
 			Name: "comment", Key: "comment", Place: settings.Whole{},
 			Form: settings.Text{Stored: settings.Comment | settings.Latin1, Validators: []validator.String{stringvalidator.LengthAtMost(4096)}},
-			Doc:  "A comment on the replication job.",
+			Doc:  "A comment on the HA resource.",
 		},
 		{
 			Name: "group", Key: "group", Place: settings.Whole{}, Form: settings.Text{Stored: settings.OneLine},
@@ -84,10 +83,10 @@ var replicationGroup = &settings.Group{
 	},
 }
 
-// hasAround reports whether a document has these settings: a template has none.
+// hasAround reports whether a document has HA and replication attributes. A template has none.
 func hasAround(d settings.Document) bool { return d.Types[haGroup.Name] != nil }
 
-// given are the paths that a configuration names.
+// given returns the paths that are set in a configuration.
 func (k *Kind) given(config settings.Document) settings.Applied {
 	given := k.Table.Given(config)
 	if hasAround(config) {
@@ -96,13 +95,13 @@ func (k *Kind) given(config settings.Document) settings.Applied {
 	return given
 }
 
-// replicas are the nodes that a document has the guest copied to.
+// replicas returns a document's replication target nodes.
 func replicas(d settings.Document) []string {
 	return slices.Sorted(maps.Keys(settings.Entries(d.Values[replicationGroup.Name])))
 }
 
-// readAround reads these settings of a guest into its state. What the state does not have is
-// not asked for, unless all is wanted.
+// readAround reads a guest's HA and replication settings into its state. Unless all is set, it
+// reads only those that the state already has.
 func readAround(ctx context.Context, client *proxmox.Client, state settings.Document, guest proxmox.Guest, all bool) error {
 	r := &settings.Reader{Purpose: settings.Refreshing}
 	if all {

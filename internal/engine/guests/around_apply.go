@@ -15,8 +15,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// surround brings replication and HA to what is planned, once the guest has its volumes and
-// its power: HA takes it over as it is.
+// surround applies the planned replication and HA settings. It runs once the guest has its volumes
+// and power state, because HA takes over the guest as it is.
 func (a *Apply) surround(ctx context.Context) error {
 	if a.changesAround(replicationGroup) {
 		if err := a.replicate(ctx); err != nil {
@@ -37,8 +37,8 @@ func (a *Apply) surround(ctx context.Context) error {
 	return a.setHA(ctx)
 }
 
-// changesAround reports whether one of these settings is to be written: always that of a
-// guest that is being made, which an earlier run may have written already.
+// changesAround reports whether g must be written. For a guest that is being created it is always
+// written, although an earlier run may already have done so.
 func (a *Apply) changesAround(g *settings.Group) bool {
 	config, held := a.Config.Values[g.Name], a.State.Values[g.Name]
 	if a.First || a.released {
@@ -47,7 +47,7 @@ func (a *Apply) changesAround(g *settings.Group) bool {
 	return !settings.IsSame(a.Plan.Values[g.Name], held)
 }
 
-// keepAround notes what was written, for the state of an apply that fails afterwards.
+// keepAround records that g was written, so that the state has it if the apply fails later.
 func (a *Apply) keepAround(g *settings.Group) {
 	if a.around == nil {
 		a.around = map[string]attr.Value{}
@@ -55,11 +55,12 @@ func (a *Apply) keepAround(g *settings.Group) {
 	a.around[g.Name] = a.Plan.Values[g.Name]
 }
 
-// setHA has HA manage the guest, and waits until that has the power that HA is asked for.
-// Without a state HA takes it over as it is: PVE's default would start one that is stopped.
+// setHA puts the guest under HA and waits until it reaches the requested power state. If no state
+// is configured, it requests the current one, because PVE's default would start a stopped guest.
 func (a *Apply) setHA(ctx context.Context) error {
 	if !a.First {
-		// The state may be of a plan during a backup, and HA must not act on a guest that one has stopped.
+		// The plan may have run during a backup, and HA must not act on a guest that a backup has
+		// stopped.
 		own, err := lifecycle.SteadyPower(ctx, a.Client, a.Guest, progress(ctx))
 		if err != nil {
 			return fmt.Errorf("configure HA: %w", err)
@@ -84,15 +85,15 @@ func (a *Apply) setHA(ctx context.Context) error {
 	return nil
 }
 
-// reach notes that the guest runs or is stopped, where the apply knew otherwise.
+// reach records that the guest is running or stopped, if that differs from its last known state.
 func (a *Apply) reach(power lifecycle.PowerState) {
 	if power != "" && (power == lifecycle.PowerStopped) != (a.Status() == PowerStopped) {
 		a.reached, a.Started = string(power), power == lifecycle.PowerRunning
 	}
 }
 
-// replicate brings the replication jobs to what is planned. Those that are no longer
-// configured go first: PVE takes one job for each node.
+// replicate applies the planned replication jobs. Removed jobs are deleted first, because PVE
+// allows only one job per target node.
 func (a *Apply) replicate(ctx context.Context) error {
 	here := settings.At(replicationGroup.Name)
 	config, planned := settings.Entries(a.Config.Values[replicationGroup.Name]), settings.Entries(a.Plan.Values[replicationGroup.Name])
@@ -111,20 +112,20 @@ func (a *Apply) replicate(ctx context.Context) error {
 	return nil
 }
 
-// compareAround says what to change of one of these settings; has is what PVE has, nil for
-// nothing.
+// compareAround returns the update for an HA resource or replication job. has is its current
+// settings in PVE, or nil if it does not exist.
 func (a *Apply) compareAround(g *settings.Group, at path.Path, has map[string]string, config, planned attr.Value) (proxmox.ConfigUpdate, error) {
 	w := &settings.Writer{Applied: a.Applied, Real: has, Now: map[string]string{}}
 	maps.Copy(w.Now, has)
 	if has == nil {
-		w.Applied = nil // What was applied before is gone.
+		w.Applied = nil // Whatever was applied before no longer exists.
 	}
 	w.Object(g, at, "", config, planned)
 	return w.Update(), errors.Join(w.Problems...)
 }
 
-// Release takes a guest that is to be made anew out of HA and replication. It gets them back
-// with its first start. One that an earlier run has destroyed already had neither then.
+// Release removes a guest from HA and replication before it is recreated. Both are restored with
+// its first start. If an earlier run already destroyed the guest, that run had released it.
 func (a *Apply) Release(ctx context.Context) error {
 	a.released = true
 	targets := replicas(a.State)

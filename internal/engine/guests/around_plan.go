@@ -22,7 +22,7 @@ func (d *Draft) planAround(p settings.Planner, config, state attr.Value) {
 	}
 }
 
-// haPower is the power that HA is configured to see to; "" where it is not.
+// haPower returns the power state that ha.state enforces, or "".
 func haPower(d settings.Document) string {
 	switch settings.TextOf(settings.Fields(d.Values[haGroup.Name])["state"]) {
 	case proxmox.HAStarted:
@@ -33,18 +33,18 @@ func haPower(d settings.Document) string {
 	return ""
 }
 
-// changesAround reports whether the plan changes one of these settings.
+// changesAround reports whether the plan changes g, which is the HA or the replication group.
 func (d *Draft) changesAround(g *settings.Group) bool {
 	return hasAround(d.Plan) && !settings.IsSame(d.Plan.Values[g.Name], d.State.Values[g.Name])
 }
 
-// haActs reports whether HA starts or stops the guest once it has its new settings.
+// haActs reports whether the new HA settings will make HA start or stop the guest.
 func (d *Draft) haActs() bool {
 	want := haPower(d.Plan)
 	return d.State.Exists() && d.changesAround(haGroup) && want != "" && (want == PowerStopped) != (d.State.Text("status") == PowerStopped)
 }
 
-// checkHAPower refuses a power that HA would not let the guest have.
+// checkHAPower rejects a power that conflicts with ha.state.
 func (d *Draft) checkHAPower() {
 	power, want := d.Config.Text("power"), haPower(d.Config)
 	if power == "" || want == "" || (power == PowerStopped) == (want == PowerStopped) {
@@ -54,10 +54,10 @@ func (d *Draft) checkHAPower() {
 		fmt.Sprintf("power is %q. Remove ha.state, so that HA follows power.", power))
 }
 
-// haVerbs are what HA does for a power.
+// haVerbs maps a power state to HA's action, for messages.
 var haVerbs = map[string]string{PowerRunning: "starts", PowerStopped: "stops"}
 
-// tellHA says what HA does once the plan is applied. It acts in rounds of ten seconds.
+// tellHA warns if HA will start or stop the guest during the apply. HA acts every ten seconds.
 func (d *Draft) tellHA() {
 	at, want := settings.At("power"), ""
 	switch {
@@ -72,7 +72,7 @@ func (d *Draft) tellHA() {
 	}
 }
 
-// usesAround are what the token needs for HA and replication.
+// usesAround returns the capabilities that the HA and replication changes require.
 func (d *Draft) usesAround() []tfbase.Use {
 	var uses []tfbase.Use
 	if d.changesAround(haGroup) {
@@ -84,7 +84,7 @@ func (d *Draft) usesAround() []tfbase.Use {
 	return uses
 }
 
-// checkAround checks what the cluster knows of HA and replication.
+// checkAround checks the HA and replication settings against the cluster.
 func (c *Checker) checkAround(ctx context.Context) {
 	if c.draft.changesAround(haGroup) && !settings.IsNull(c.draft.Config.Values[haGroup.Name]) {
 		c.checkHA(ctx)
@@ -97,8 +97,8 @@ func (c *Checker) checkAround(ctx context.Context) {
 	}
 }
 
-// checkHA refuses what the cluster's version has not, and tells of a guest that is under HA
-// already, or that its group moves.
+// checkHA rejects settings that the cluster's version does not support. It warns if the guest is
+// already under HA, or if its group will move it.
 func (c *Checker) checkHA(ctx context.Context) {
 	d, here := c.draft, settings.At(haGroup.Name)
 	config := settings.Fields(d.Config.Values[haGroup.Name])
@@ -128,7 +128,7 @@ func (c *Checker) checkHA(ctx context.Context) {
 	}
 }
 
-// checkGroup refuses an HA group that there is not, and says where it moves the guest to.
+// checkGroup rejects an HA group that does not exist, and warns if the group will move the guest.
 func (c *Checker) checkGroup(ctx context.Context, name string) {
 	d, here := c.draft, settings.At(haGroup.Name).AtName("group")
 	groups, err := c.Client.HA.Groups(ctx)
@@ -141,17 +141,17 @@ func (c *Checker) checkGroup(ctx context.Context, name string) {
 		return
 	}
 	if i < 0 {
-		d.Diags.AddAttributeError(here, fmt.Sprintf("There is no HA group %q", name), "Create it first, or name another.")
+		d.Diags.AddAttributeError(here, fmt.Sprintf("There is no HA group %q", name), "Create it first, or choose another group.")
 		return
 	}
 	if nodes := groups[i].Preferred(); c.Node != "" && !slices.Contains(nodes, c.Node) {
 		d.Diags.AddAttributeWarning(here, fmt.Sprintf("The HA manager moves the %s to %s", d.Kind, strings.Join(nodes, " or ")),
-			fmt.Sprintf("The group %s prefers that to %s. List these nodes in allowed_nodes, or the next apply migrates the guest back.", name, c.Node))
+			fmt.Sprintf("The group %s prefers the listed nodes to %s. Add them to allowed_nodes, or the next apply migrates the guest back.", name, c.Node))
 	}
 }
 
-// checkReplication refuses nodes that the guest cannot be copied to, and storages that PVE
-// copies nothing of.
+// checkReplication rejects invalid replication targets, and warns about existing jobs that the
+// apply will take over.
 func (c *Checker) checkReplication(ctx context.Context) {
 	d, here := c.draft, settings.At(replicationGroup.Name)
 	held := settings.Entries(d.State.Values[replicationGroup.Name])
@@ -176,8 +176,8 @@ func (c *Checker) checkReplication(ctx context.Context) {
 	}
 }
 
-// knowsStorages reports whether the storages are those of all volumes of a new guest: those
-// of a clone that names no storage are its source's.
+// knowsStorages reports whether c.storages covers all volumes of a new guest. It does not for a
+// clone without a storage, which uses those of its source.
 func (c *Checker) knowsStorages() bool {
 	for _, at := range c.storages {
 		if at.Equal(settings.At("storage")) || at.Equal(settings.At("root_volume")) {
@@ -187,7 +187,8 @@ func (c *Checker) knowsStorages() bool {
 	return false
 }
 
-// leavesOut reports whether the volume whose storage is named at a path is not replicated.
+// leavesOut reports whether the volume whose storage attribute is at the path has replicate =
+// false.
 func (c *Checker) leavesOut(at path.Path) bool {
 	value := c.draft.Config.Object()
 	for _, step := range at.Steps() {

@@ -17,29 +17,29 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// Checker checks one plan against the cluster. It reads the shared view, so that a
-// hundred plans cost few calls, and only what is configured.
+// Checker checks one plan against the cluster. It checks only what is configured and reads the
+// shared view, so a hundred plans need few API calls.
 type Checker struct {
 	Client *proxmox.Client
 	Bounds proxmox.VMIDRange
-	// Node is where the guest is or will be; empty while that is unknown.
+	// Node is the guest's current or planned node, or "" while that is unknown.
 	Node string
 
 	data  *tfbase.ProviderData
 	draft *Draft
-	// objects names what the kind's privileges are about.
+	// objects is the privilege scope that is specific to the kind.
 	objects privileges.Scope
-	// storages are those that the plan makes volumes on, with the attribute that names
-	// each.
+	// storages maps each storage that the plan creates volumes on to the attribute that names it.
 	storages map[string]path.Path
-	// told are the needs that were checked: what several uses share is told once.
+	// told lists the privileges already checked, so that one shared by several uses is reported
+	// once.
 	told []told
 }
 
-// NewChecker returns nil where the cluster cannot be asked, and where the guest is
-// replaced: that is planned again, as a new guest. objects names what the kind's
-// privileges are about, storages are those that the plan makes volumes on, with the
-// attribute that names each.
+// NewChecker returns nil if the cluster cannot be queried, or if the guest is being replaced, in
+// which case it is planned again as a new guest. objects is the privilege scope that is specific to
+// the kind. storages maps each storage that the plan creates volumes on to the attribute that names
+// it.
 func (r *Resource) NewChecker(ctx context.Context, d *Draft, objects privileges.Scope, storages map[string]path.Path) *Checker {
 	if d.Client == nil || len(d.Replaces) > 0 || !r.Data.RequireQuorum(ctx, d.Diags) {
 		return nil
@@ -49,14 +49,13 @@ func (r *Resource) NewChecker(ctx context.Context, d *Draft, objects privileges.
 	}
 }
 
-// MayMake reports whether a guest that is not there yet may be a template that the same run
-// makes.
+// MayMake reports whether a guest that does not exist yet could be a template that this run
+// creates.
 func (c *Checker) MayMake(vmid int) bool {
 	return c.data.Templates != nil && c.data.Templates.VMIDRange.Contains(vmid)
 }
 
-// CheckNew checks a new guest's id and pool. It reports whether anything else can be
-// asked.
+// CheckNew checks a new guest's VMID and pool. It reports whether further checks are possible.
 func (c *Checker) CheckNew(ctx context.Context) bool {
 	d := c.draft
 	if !c.data.RequireVMIDRange(d.Diags) || !c.CanMake(ctx) {
@@ -70,15 +69,15 @@ func (c *Checker) CheckNew(ctx context.Context) bool {
 	return true
 }
 
-// CheckValues refuses settings that PVE takes from root alone, or does not know yet.
+// CheckValues rejects settings that require root@pam or a newer PVE version.
 func (c *Checker) CheckValues(ctx context.Context) {
 	c.checkRoot()
 	c.checkSince(ctx)
 }
 
-// CheckPlaced checks what the plan needs the token for, uses beside changing settings,
-// and the storages and bridges of the guest's node. It reports whether the node can be
-// asked.
+// CheckPlaced checks the privileges that the plan requires, and the storages and bridges of the
+// guest's node. uses lists operations other than setting changes. It reports whether the node is
+// known.
 func (c *Checker) CheckPlaced(ctx context.Context, uses []tfbase.Use) bool {
 	for _, use := range slices.Concat(uses, c.draft.uses(), c.draft.usesAround()) {
 		c.can(ctx, use)
@@ -94,9 +93,9 @@ func (c *Checker) CheckPlaced(ctx context.Context, uses []tfbase.Use) bool {
 	return true
 }
 
-// checkPool refuses a pool that does not exist, which PVE would do when a guest that
-// this one replaces is gone already. The provider's own may be made in the same run, by
-// proxmox_connection.
+// checkPool rejects a pool that does not exist. PVE would reject it only after the guest being
+// replaced was destroyed. The provider's default pool is exempt, because proxmox_connection may
+// create it in the same run.
 func (c *Checker) checkPool(ctx context.Context) {
 	d, here := c.draft, settings.At("pool")
 	pool := d.Plan.Text("pool")
@@ -106,15 +105,15 @@ func (c *Checker) checkPool(ctx context.Context) {
 	exists, err := c.Client.View.PoolExists(ctx, pool)
 	switch {
 	case err != nil:
-		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("look for the pool %q", pool), err)
+		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("look up the pool %q", pool), err)
 	case !exists:
-		d.Diags.AddAttributeError(here, fmt.Sprintf("There is no pool %q", pool), "Create it first, or name another. "+
-			"If the same apply creates it, refer to its resource, such as pool = proxmox_pool.web.name.")
+		d.Diags.AddAttributeError(here, fmt.Sprintf("There is no pool %q", pool), "Create it first, or choose another pool. If the same apply "+
+			"creates it, refer to its resource, such as pool = proxmox_pool.web.name.")
 	}
 }
 
-// CheckMembership checks that the guest can join the pool that is planned, and that the
-// token sees it there.
+// CheckMembership checks that the guest can join the planned pool, and that the token can still see
+// it there.
 func (c *Checker) CheckMembership(ctx context.Context) {
 	d, here := c.draft, settings.At("pool")
 	pool := d.Plan.Text("pool")
@@ -140,7 +139,7 @@ func (c *Checker) CheckMembership(ctx context.Context) {
 	}
 }
 
-// checkVMID checks the configured id, or that one is left.
+// checkVMID checks the configured VMID or, without one, that a VMID is available.
 func (c *Checker) checkVMID(ctx context.Context) {
 	d := c.draft
 	vmid := d.Config.Values["vmid"]
@@ -174,9 +173,9 @@ func (c *Checker) checkVMID(ctx context.Context) {
 	}
 }
 
-// refuseTaken refuses an id that another guest has. One that carries a marker
-// may be the very guest that this one replaces, which is gone by the time that
-// the id is needed: if it is not, PVE refuses the id then.
+// refuseTaken rejects a VMID that another guest has. A guest with a marker is tolerated: it may be
+// the one being replaced, which is destroyed before the VMID is needed. If not, PVE rejects the
+// VMID during the apply.
 func (c *Checker) refuseTaken(ctx context.Context, vmid int) {
 	who := "The token lacks the privilege to see which guest it is."
 	guest, listed, err := c.Client.View.Guest(ctx, vmid)
@@ -191,8 +190,8 @@ func (c *Checker) refuseTaken(ctx context.Context, vmid int) {
 		"It belongs to another guest, which is not adopted. "+who+" Choose another vmid.")
 }
 
-// warnTaken tells of a guest with the id whose name says that it is hardly the one that
-// is replaced.
+// warnTaken warns if the guest that has the VMID has a different name, and so is unlikely to be the
+// one being replaced.
 func (c *Checker) warnTaken(guest proxmox.Resource, who string) {
 	d := c.draft
 	name := d.Plan.Values[d.Kind.NameAttribute]
@@ -208,7 +207,7 @@ func (c *Checker) isMarked(ctx context.Context, guest proxmox.Resource) bool {
 	return marked
 }
 
-// checkRoot refuses what PVE takes from root@pam alone, signed in by password.
+// checkRoot rejects settings that PVE accepts only from root@pam logged in with a password.
 func (c *Checker) checkRoot() {
 	if c.Client.IsRoot() {
 		return
@@ -223,15 +222,15 @@ func (c *Checker) checkRoot() {
 	}
 	c.draft.eachWritten(func(s *settings.Setting, at path.Path, planned, _ attr.Value) { refuse("set", s, at, planned) })
 	c.draft.eachRemoval(func(s *settings.Setting, at path.Path, _, held attr.Value) {
-		if !s.Form.Same(s.None(), held) { // What is PVE's default most likely stands nowhere.
+		if !s.Form.Same(s.None(), held) { // A value equal to PVE's default is most likely not stored.
 			refuse("remove", s, at, held)
 		}
 	})
 }
 
-// checkSince refuses settings that the cluster's version does not know. While a cluster is
-// upgraded node by node, the guest's may be ahead of the one that answers: a minor version
-// only warns.
+// checkSince rejects settings that the cluster's version does not support. A difference in the
+// minor version is only a warning: during a rolling upgrade, the guest's node may be newer than the
+// node that responds.
 func (c *Checker) checkSince(ctx context.Context) {
 	d := c.draft
 	var version proxmox.Version

@@ -17,8 +17,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// PlaceClone plans where a clone is that configures no node: where its source is, or on
-// another node that is allowed.
+// PlaceClone plans the node of a clone that configures none: its source's node or, if that is not
+// allowed, another allowed node.
 func (c *Checker) PlaceClone(source string) {
 	d := c.draft
 	if !settings.IsNull(d.Config.Values["node"]) || d.Defaults.Node != "" {
@@ -31,28 +31,29 @@ func (c *Checker) PlaceClone(source string) {
 	d.Plan.Values["node"] = types.StringValue(c.Node)
 }
 
-// CheckNodeOfNew wants a node for a guest that is made from nothing that is on one already.
-// It reports whether the node can be asked.
+// CheckNodeOfNew requires a node for a new guest that has no source to take one from. It reports
+// whether the node can be queried.
 func (c *Checker) CheckNodeOfNew(ctx context.Context) bool {
 	d := c.draft
 	switch {
 	case c.Node == "" && settings.IsNull(d.Config.Values["node"]):
 		d.Diags.AddAttributeError(settings.At("node"), "No node is configured", fmt.Sprintf("A %s needs a node to be created on: set node, or the provider's defaults.node.", d.Kind))
 	case c.Node != "" && !tfbase.CheckNode(ctx, c.Client, c.Node, settings.At("node"), d.Diags):
-		c.Node = "" // Nothing else can be asked of it.
+		c.Node = "" // Skip further checks on this node.
 	}
 	return c.Node != ""
 }
 
-// CanMigrate refuses a move to a node that is not there, or that the token may not make.
+// CanMigrate rejects a migration if the target node does not exist or the token lacks the
+// privileges.
 func (c *Checker) CanMigrate(ctx context.Context) bool {
 	d, target := c.draft, c.draft.Plan.Text("node")
 	return tfbase.CheckNode(ctx, c.Client, target, settings.At("node"), d.Diags) &&
 		c.can(ctx, tfbase.Use{Capability: d.Kind.capability("migrate"), Action: fmt.Sprintf("migrate the %s to %s", d.Kind, target)})
 }
 
-// CheckMove refuses a move to another node that PVE would refuse, and says in the plan
-// what moves: how it does so, or why it cannot, is what the kind found out.
+// CheckMove rejects a migration that PVE would reject, and otherwise announces it in a warning. The
+// caller supplies how the guest will migrate, or in refusal why it cannot.
 func (c *Checker) CheckMove(ctx context.Context, how, refusal string, err error) bool {
 	d := c.draft
 	from, target := d.State.Text("node"), d.Plan.Text("node")
@@ -77,9 +78,9 @@ func (c *Checker) CheckMove(ctx context.Context, how, refusal string, err error)
 	return false
 }
 
-// boundByHA says why the HA manager would move the guest back from a node: PVE calls
-// such a node allowed, and moves the guest there first. What the token may not ask
-// shows afterwards.
+// boundByHA explains why the HA manager would move the guest back from target, or returns "". PVE
+// lists such a node as allowed, and does migrate the guest there first. If the token cannot read
+// the binding, the problem only shows up later.
 func (c *Checker) boundByHA(ctx context.Context, target string) string {
 	d := c.draft
 	vmid := d.State.Integer("vmid")
@@ -93,16 +94,17 @@ func (c *Checker) boundByHA(ctx context.Context, target string) string {
 	return fmt.Sprintf("HA keeps it on %s (%s), and would move it back", strings.Join(binding.Nodes, ", "), binding.Name)
 }
 
-// ExplainNode turns the failure to ask a node into what is wrong with it.
+// ExplainNode reports a failed query of the node, with the node's own problem as the cause if it
+// has one.
 func (c *Checker) ExplainNode(ctx context.Context, err error) {
 	if tfbase.CheckNode(ctx, c.Client, c.Node, settings.At("node"), c.draft.Diags) {
 		explain.AddAttributeError(c.draft.Diags, settings.At("node"), "query node "+c.Node, err)
 	}
 }
 
-// checkStorages checks the storages that volumes are made on. For a new guest the
-// list that found its template does, where it tells that all is well: the node's
-// own is a call more, for which it looks at each of its storages.
+// checkStorages checks the storages that volumes will be created on. For a new guest, the cluster
+// list already fetched to find its template suffices if it shows no problem. The node's own list
+// costs another call, in which the node probes every storage.
 func (c *Checker) checkStorages(ctx context.Context) {
 	wanted := maps.Clone(c.storages)
 	if c.draft.Creates() {
@@ -123,7 +125,7 @@ func (c *Checker) checkStorages(ctx context.Context) {
 	}
 }
 
-// sees refuses a bridge that the token may not use: PVE leaves it out of its list.
+// sees rejects a bridge that the token is not allowed to use. PVE omits such bridges from its list.
 func (c *Checker) sees(ctx context.Context, bridge string) bool {
 	use := tfbase.Use{
 		Capability: c.draft.Kind.capability("create"), Action: "attach the " + c.draft.Kind.String() + " to " + bridge, Scope: privileges.Scope{"bridge": {bridge}},
@@ -132,8 +134,8 @@ func (c *Checker) sees(ctx context.Context, bridge string) bool {
 	return use.Check(ctx, c.Client, c.draft.Diags)
 }
 
-// newBridges are the bridges that devices are attached to anew, with the attribute
-// that names each. A new device without one is refused.
+// newBridges maps each bridge that a device is newly attached to to the attribute that names it. It
+// rejects a new device without a bridge.
 func (c *Checker) newBridges() map[string]path.Path {
 	d := c.draft
 	wanted := map[string]path.Path{}
@@ -159,8 +161,8 @@ func (c *Checker) newBridges() map[string]path.Path {
 	return wanted
 }
 
-// movedBridges are those that a guest is attached to which moves to another node. Only
-// one that is stopped can be attached to others there.
+// movedBridges returns the bridges that a migrating guest needs on the target node. Only a stopped
+// guest can switch to other bridges as it migrates.
 func (c *Checker) movedBridges() map[string]path.Path {
 	d := c.draft
 	wanted := map[string]path.Path{}
@@ -180,7 +182,7 @@ func (c *Checker) movedBridges() map[string]path.Path {
 	return wanted
 }
 
-// checkBridges looks for the bridges on the guest's node.
+// checkBridges checks that the bridges exist on the guest's node.
 func (c *Checker) checkBridges(ctx context.Context, wanted map[string]path.Path) {
 	d := c.draft
 	if len(wanted) == 0 {

@@ -15,8 +15,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// uses are what the token needs for the settings that change. This provider's own matter
-// while the guest is made.
+// uses returns the capabilities that the changed settings require. Provider-side settings count
+// only until the guest is provisioned.
 func (d *Draft) uses() []tfbase.Use {
 	var uses []tfbase.Use
 	visit := func(s *settings.Setting, at path.Path, planned, held attr.Value) {
@@ -34,14 +34,14 @@ func (d *Draft) uses() []tfbase.Use {
 	return uses
 }
 
-// addUse adds what a device needs, once for all that need the same.
+// addUse adds a device's requirement to uses, merging entries with the same capability.
 func addUse(uses []tfbase.Use, use settings.Use, device map[string]attr.Value) []tfbase.Use {
 	i := slices.IndexFunc(uses, func(known tfbase.Use) bool { return known.Capability == use.Capability })
 	if i < 0 {
 		i = len(uses)
 		scope := privileges.Scope{}
 		uses = append(uses, tfbase.Use{Capability: use.Capability, Action: use.Action, Scope: scope, Spare: func(need privileges.Need) bool {
-			// An empty drive takes no image, and what is not known yet may be anything.
+			// An empty drive needs no image, and an unknown value could be anything.
 			return use.Object != "" && need.Object() == use.Object && len(scope[use.Object]) == 0
 		}})
 	}
@@ -54,14 +54,14 @@ func addUse(uses []tfbase.Use, use settings.Use, device map[string]attr.Value) [
 	return uses
 }
 
-// CanMake refuses a plan whose guest the token cannot make.
+// CanMake rejects the plan if the token cannot create the guest.
 func (c *Checker) CanMake(ctx context.Context) bool {
 	kind := c.draft.Kind
 	return c.can(ctx, tfbase.Use{Capability: kind.capability("create"), Action: "create the " + kind.String()})
 }
 
-// can refuses a plan for which the token certainly lacks what a use needs. A
-// use's scope is added to what the plan is about.
+// can rejects the plan if the token definitely lacks a privilege for use. The scope of use is added
+// to the plan's scope.
 func (c *Checker) can(ctx context.Context, use tfbase.Use) bool {
 	scope, spare := c.scope(ctx), use.Spare
 	maps.Copy(scope, use.Scope)
@@ -72,18 +72,18 @@ func (c *Checker) can(ctx context.Context, use tfbase.Use) bool {
 	return use.Check(ctx, c.Client, c.draft.Diags)
 }
 
-// spares reports whether the plan does without a need. Bridges are left out: PVE
-// lists to the token those that it may use.
+// spares reports whether the plan does not require need. Bridges are skipped, because PVE lists
+// only those that the token may use.
 func (c *Checker) spares(need privileges.Need) bool {
 	return need.Only != "" && settings.IsNull(c.draft.Config.Values[need.Only]) || need.Privilege == "SDN.Use"
 }
 
-// tells notes that a need is checked for a scope's objects, and reports whether it
-// was not before for one of them.
+// tells records that need was checked for the objects in scope, and reports whether that was the
+// first check for any of them.
 func (c *Checker) tells(need privileges.Need, scope privileges.Scope) bool {
 	objects := scope[need.Object()]
 	if len(objects) == 0 {
-		objects = []string{""} // Any of its kind.
+		objects = []string{""} // Any object of its kind.
 	}
 	fresh := false
 	for _, object := range objects {
@@ -95,10 +95,10 @@ func (c *Checker) tells(need privileges.Need, scope privileges.Scope) bool {
 	return fresh
 }
 
-// told is a need that was checked for one object.
+// told is a privilege that was checked for one object.
 type told struct{ path, object, privilege string }
 
-// scope names what the plan is about, as far as that is known.
+// scope returns the objects that the plan touches, as far as they are known.
 func (c *Checker) scope(ctx context.Context) privileges.Scope {
 	d := c.draft
 	scope := maps.Clone(c.objects)
@@ -112,8 +112,8 @@ func (c *Checker) scope(ctx context.Context) privileges.Scope {
 	return scope
 }
 
-// seesStorage reports whether the token sees a storage on the guest's node, if that is
-// known. On one that is misspelt it holds no privilege, which is not what is wrong.
+// seesStorage reports whether the token can see a storage on the guest's node, or true if that is
+// unknown. The token has no privileges on a misspelled storage, but reporting that would mislead.
 func (c *Checker) seesStorage(ctx context.Context, name string) bool {
 	if c.Node == "" || c.Client.View.Offers(ctx, c.Node, name, c.draft.Kind.Content) {
 		return true

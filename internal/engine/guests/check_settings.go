@@ -13,8 +13,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// EachChange visits the configured settings that are known and differ from what the
-// guest has, or what a new one inherits.
+// EachChange visits the configured settings that are known and differ from the guest's current
+// values or, for a new guest, its inherited ones.
 func (d *Draft) EachChange(visit settings.Visitor) {
 	d.Kind.Table.EachIn(path.Empty(), d.Config.Object(), d.Plan.Object(), d.had(), func(s *settings.Setting, at path.Path, planned, held attr.Value) {
 		if changes(s, planned, held) {
@@ -23,12 +23,12 @@ func (d *Draft) EachChange(visit settings.Visitor) {
 	})
 }
 
-// changes reports whether a setting is known to become another one.
+// changes reports whether a setting is known to change.
 func changes(s *settings.Setting, planned, held attr.Value) bool {
 	return settings.IsKnown(planned) && (!settings.IsKnown(held) || !s.Form.Same(planned, held))
 }
 
-// had are the settings that the guest has, as far as they are known.
+// had returns the guest's current settings, as far as they are known.
 func (d *Draft) had() attr.Value {
 	if d.Has != nil {
 		return d.Has
@@ -36,8 +36,8 @@ func (d *Draft) had() attr.Value {
 	return d.State.Object()
 }
 
-// eachWritten is [Draft.EachChange] without defaults that hold already, which are not
-// written where PVE could refuse them.
+// eachWritten is like [Draft.EachChange], but skips defaults that are already in effect. Those are
+// not written if PVE could reject them.
 func (d *Draft) eachWritten(visit settings.Visitor) {
 	d.EachChange(func(s *settings.Setting, at path.Path, planned, held attr.Value) {
 		if !settings.IsNull(held) || !s.IsAbsent(planned) {
@@ -46,8 +46,8 @@ func (d *Draft) eachWritten(visit settings.Visitor) {
 	})
 }
 
-// eachRemoval visits the settings in state that the update takes away: they, or
-// the slot that they are in, were applied and are no longer configured.
+// eachRemoval visits the settings in the state that the update removes: the setting or its slot was
+// applied and is no longer configured.
 func (d *Draft) eachRemoval(visit settings.Visitor) {
 	configured := settings.Applied{}
 	d.Kind.Table.Walk(path.Empty(), d.Config.Object(), func(at path.Path) { configured[at.String()] = true })
@@ -66,7 +66,7 @@ func (d *Draft) eachRemoval(visit settings.Visitor) {
 	})
 }
 
-// CheckTexts refuses what would not stay in its place of the guest's configuration.
+// CheckTexts rejects strings that would break out of their field in the guest's configuration.
 func (d *Draft) CheckTexts() {
 	d.Kind.Table.CheckTexts(d.Config, d.State, d.Diags)
 	if hasAround(d.Config) {
@@ -74,10 +74,10 @@ func (d *Draft) CheckTexts() {
 	}
 }
 
-// CheckSwapped tells of new, empty volumes beside others that go: a volume does not
-// follow its settings to another slot. Where one would be destroyed that looks just
-// like a new one, it is refused. name holds the devices, fresh are the slots of new
-// volumes, and again is how a volume is configured that there is.
+// CheckSwapped warns if new, empty volumes are added while others are removed, because a volume
+// does not follow its settings to another slot. It is an error if a destroyed volume has the same
+// settings as a new one. name is the map attribute, fresh lists the slots of the new volumes, and
+// again shows how to configure an existing volume.
 func (d *Draft) CheckSwapped(name string, fresh []string, again string) {
 	removed := Removed(name, d.Applied, d.Config)
 	if d.Creates() || d.Rebuilds || len(d.Replaces) > 0 || len(fresh) == 0 || len(removed) == 0 {
@@ -108,7 +108,7 @@ func (d *Draft) CheckSwapped(name string, fresh []string, again string) {
 			strings.Join(goes, ", "), again))
 }
 
-// looksLike reports whether all that is configured of a device is what another one has.
+// looksLike reports whether every configured attribute of a device equals that of held.
 func looksLike(configured, held attr.Value) bool {
 	has := settings.Fields(held)
 	for name, value := range settings.Fields(configured) {
@@ -119,8 +119,8 @@ func looksLike(configured, held attr.Value) bool {
 	return true
 }
 
-// CheckDescription refuses a description that leaves no room for the marker;
-// source is the word that it has while the guest is made.
+// CheckDescription rejects a description that leaves no room for the marker. source is the marker's
+// source field during creation.
 func (d *Draft) CheckDescription(source string) {
 	description := d.Config.Values["description"]
 	if !settings.IsKnown(description) {
@@ -132,7 +132,7 @@ func (d *Draft) CheckDescription(source string) {
 	}
 }
 
-// CheckAddress wants address, gateway and method of an interface to agree.
+// CheckAddress checks that an interface's address, gateway and method are consistent.
 func (d *Draft) CheckAddress(at path.Path, config attr.Value) {
 	attributes := settings.Fields(config)
 	address, gateway, method := attributes["address"], attributes["gateway"], settings.TextOf(attributes["method"])

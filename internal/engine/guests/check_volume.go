@@ -30,8 +30,8 @@ func (d *Draft) RejectForeign(at path.Path, slot, action string) bool {
 	return true
 }
 
-// RejectSnapshotted rejects moves of volumes that a snapshot refers to: Proxmox VE cannot delete
-// the source then. moves has the attribute that asks for each, by slot.
+// RejectSnapshotted rejects moves of volumes that a snapshot refers to, because Proxmox VE cannot
+// delete the source. moves maps each slot to the attribute that requests the move.
 func (c *Checker) RejectSnapshotted(ctx context.Context, moves map[string]path.Path) {
 	d := c.draft
 	if len(moves) == 0 {
@@ -48,8 +48,7 @@ func (c *Checker) RejectSnapshotted(ctx context.Context, moves map[string]path.P
 	}
 }
 
-// ReplicationTargets are the nodes that the guest's replication jobs copy to, whoever created
-// them.
+// ReplicationTargets returns the target nodes of all the guest's replication jobs, managed or not.
 func (c *Checker) ReplicationTargets(ctx context.Context) ([]string, error) {
 	jobs, err := c.Client.View.ReplicationJobs(ctx)
 	var targets []string
@@ -84,7 +83,7 @@ func (c *Checker) checkReplicable(ctx context.Context) {
 	}
 	storages, err := c.Client.View.Storages(ctx, c.Node)
 	if err != nil {
-		return // The check of the storages reports it.
+		return // checkStorages reports it.
 	}
 	shared := 0
 	for _, storage := range storages {
@@ -128,5 +127,5 @@ func (a *Apply) checkRestored(config *guestconfig.Config) error {
 	return nil
 }
 
-// volumeOf is the existing volume that a device is configured with, "" for none.
+// volumeOf returns the existing volume that a device is configured with, or "".
 func volumeOf(device attr.Value) string { return settings.TextOf(settings.Fields(device)["volume"]) }

@@ -23,12 +23,12 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// DataSource tells everything about one guest, whoever made it: what a resource's state
-// leaves out, since it is inherited, is here.
+// DataSource reads one guest, managed or not. It includes the inherited values that the resource's
+// state omits.
 type DataSource struct {
 	tfbase.DataSourceBase
 	kind *Kind
-	// table are the settings of the kind's that PVE has.
+	// table contains the kind's settings that PVE stores.
 	table *settings.Group
 }
 
@@ -39,8 +39,7 @@ func NewDataSource(k *Kind) *DataSource {
 	return &DataSource{tfbase.DataSourceBase{Name: strings.ToLower(k.String())}, k, k.Table.Effective()}
 }
 
-// Schema describes the data source: the settings of the resource's table, and what is
-// found out.
+// Schema returns the settings of the resource's table, plus the computed attributes.
 func (d *DataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	attributes := map[string]schema.Attribute{}
 	for _, table := range []*settings.Group{d.table, around.Effective()} {
@@ -79,7 +78,7 @@ func (d *DataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 	}
 }
 
-// ConfigValidators want one way to find the guest.
+// ConfigValidators requires exactly one lookup attribute.
 func (d *DataSource) ConfigValidators(context.Context) []datasource.ConfigValidator {
 	return []datasource.ConfigValidator{
 		datasourcevalidator.ExactlyOneOf(path.MatchRoot("vmid"), path.MatchRoot("uid"), path.MatchRoot(d.kind.NameAttribute)),
@@ -129,7 +128,7 @@ func (d *DataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 	state.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 }
 
-// nameOf is a guest's name as its node has it, or else as the cluster lists it.
+// nameOf returns a guest's name according to its node, falling back to the cluster's list.
 func nameOf(ctx context.Context, client *proxmox.Client, guest proxmox.Resource) string {
 	if current, err := client.View.Current(ctx, guest); err == nil && current.Name != "" {
 		return current.Name
@@ -137,7 +136,7 @@ func nameOf(ctx context.Context, client *proxmox.Client, guest proxmox.Resource)
 	return guest.Name
 }
 
-// find finds the guest that is asked for in the cluster's list.
+// find looks up the requested guest in the cluster's list.
 func (d *DataSource) find(ctx context.Context, client *proxmox.Client, asked settings.Document) (proxmox.Resource, error) {
 	vmid, name := asked.Integer("vmid"), asked.Text(d.kind.NameAttribute)
 	if uid := asked.Text("uid"); uid != "" {

@@ -9,20 +9,20 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
-// The attributes in this file repeat "addresses" in the form that older configurations read.
-// Only their descriptions deprecate them: the schema's flag makes Terraform 1.15 warn of every
-// output that holds a whole guest.
+// The attributes in this file duplicate "addresses" in the form that older configurations read.
+// They are deprecated only in their descriptions, because the schema's flag makes Terraform 1.15
+// warn about every output that contains a whole guest.
 
 // macAddresses is the attribute that maps slots to MAC addresses.
 const macAddresses = "mac_addresses"
 
-// Deprecated begins the description of a deprecated attribute.
+// Deprecated returns the prefix for the description of a deprecated attribute.
 func Deprecated(instead string) string { return "**Deprecated**: use " + instead + " instead. " }
 
 // families are the IP versions, as the attributes of "addresses" name them.
 var families = []string{"ipv4", "ipv6"}
 
-// DeprecatedAddresses is the setting of a network device that lists its addresses of a family,
+// DeprecatedAddresses returns the network device setting that lists its addresses of one family,
 // "ipv4" or "ipv6".
 func DeprecatedAddresses(family string) settings.Setting {
 	return settings.Setting{
@@ -31,7 +31,7 @@ func DeprecatedAddresses(family string) settings.Setting {
 	}
 }
 
-// planDeprecated makes the attributes known after apply where "addresses" is.
+// planDeprecated marks the attributes as unknown wherever "addresses" is.
 func (d *Draft) planDeprecated() {
 	addresses := settings.Entries(d.Plan.Values["addresses"])
 	isOpen := func(slot, name string) bool {
@@ -49,8 +49,8 @@ func (d *Draft) planDeprecated() {
 	})
 }
 
-// reportDeprecated copies "addresses" into the attributes of a state. After an apply, planned is
-// the plan of "network", and what it knew stays; a refresh passes nil.
+// reportDeprecated copies "addresses" into a state's deprecated attributes. After an apply, planned
+// is the plan of "network", whose known values are kept. A refresh passes nil.
 func (k *Kind) reportDeprecated(state settings.Document, planned attr.Value) {
 	settle := planned != nil
 	if !settle || state.Values[macAddresses].IsUnknown() {
@@ -70,7 +70,7 @@ func (k *Kind) reportDeprecated(state settings.Document, planned attr.Value) {
 	})
 }
 
-// mapNetwork changes the lists of addresses in a document's network devices.
+// mapNetwork applies change to the address lists of a document's network devices.
 func (k *Kind) mapNetwork(d settings.Document, config attr.Value, change func(slot, family string, list attr.Value) attr.Value) {
 	d.Values["network"] = k.Network.MapSlots(config, d.Values["network"], func(slot string, device attr.Value) attr.Value {
 		fields := settings.Fields(device)

@@ -30,8 +30,8 @@ type Deletion struct {
 	private tfbase.PrivateReader
 }
 
-// BeginDelete begins with the guest's state, within the resource's timeout: call cancel
-// when the deletion has ended. That is nil after an error.
+// BeginDelete loads the guest's state and applies the resource's delete timeout. The caller must
+// call the cancel function when done. The Deletion is nil on error.
 func (r *Resource) BeginDelete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) (context.Context, *Deletion, context.CancelFunc) {
 	diags := &resp.Diagnostics
 	d := &Deletion{State: settings.Load(ctx, req.State, diags), Client: r.Client(diags), Diags: diags, kind: r.Kind, private: req.Private}
@@ -46,15 +46,15 @@ func (r *Resource) BeginDelete(ctx context.Context, req resource.DeleteRequest, 
 	return ctx, d, cancel
 }
 
-// Destroy destroys the guest, and reports whether it is gone. It succeeds where the guest
-// is gone already.
+// Destroy destroys the guest and reports whether it is gone. It succeeds if the guest was already
+// deleted.
 func (d *Deletion) Destroy(ctx context.Context) bool {
 	k, state, private, diags := d.kind, d.State, d.private, d.Diags
 	_, known := appliedIn(ctx, state, private, diags)
 	guest := k.GuestOf(ctx, state, private, diags)
 	options := lifecycle.DestroyOptions{
 		Progress: progress(ctx), Task: loadTask(ctx, private, diags), Purge: onDestroy(state, "purge"), DestroyUnreferencedDisks: onDestroy(state, "unreferenced_disks"),
-		// The disks are looked at once more, right before it.
+		// Check the disks again right before destroying them.
 		Check: func(config *guestconfig.Config) error {
 			if marker, _ := config.Marker(); marker.Source == lifecycle.Reopened {
 				return k.CheckUnknown(state, Everything(config), known)
@@ -76,8 +76,8 @@ func (d *Deletion) Destroy(ctx context.Context) bool {
 	return true
 }
 
-// planDestroy refuses a destruction or a replacement that would be refused when it is
-// applied, by name.
+// planDestroy rejects, at plan time and with the reason, a destroy or replacement that would fail
+// during the apply.
 func (r *Resource) planDestroy(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	diags := &resp.Diagnostics
 	state := settings.Load(ctx, req.State, diags)
@@ -116,8 +116,8 @@ func (r *Resource) planDestroy(ctx context.Context, req resource.ModifyPlanReque
 	}
 }
 
-// isProtected reports whether PVE would refuse to destroy the guest, as far as that is
-// known without a call.
+// isProtected reports whether the guest's protection flag is set, as far as that is known without
+// an API call.
 func (k *Kind) isProtected(client *proxmox.Client, state settings.Document) bool {
 	if client != nil {
 		if config, seen := client.View.Seen(k.Kind, state.Text("node"), state.Integer("vmid")); seen {
@@ -127,13 +127,13 @@ func (k *Kind) isProtected(client *proxmox.Client, state settings.Document) bool
 	return settings.IsTrue(state.Values["protection"])
 }
 
-// onDestroy reports whether an option of that group is set.
+// onDestroy reports whether an on_destroy option is true.
 func onDestroy(state settings.Document, option string) bool {
 	return settings.IsTrue(settings.Fields(state.Values["on_destroy"])[option])
 }
 
-// checkVolumes refuses to destroy volumes that nobody here knows of. What a half-made
-// guest has was put there by its own creation.
+// checkVolumes rejects destroying unknown volumes. An unfinished guest is exempt, because all its
+// volumes come from its own creation.
 func (k *Kind) checkVolumes(state settings.Document, values map[string]string, known []string) error {
 	if !state.Provisioned() {
 		return nil
@@ -141,8 +141,8 @@ func (k *Kind) checkVolumes(state settings.Document, values map[string]string, k
 	return k.CheckUnknown(state, values, known)
 }
 
-// CheckUnknown refuses to destroy volumes of a guest, among its configuration's
-// values, that are at none of the known slots, unless on_destroy lets them go.
+// CheckUnknown returns an error if values has a volume outside the known slots, unless on_destroy
+// allows destroying it.
 func (k *Kind) CheckUnknown(d settings.Document, values map[string]string, known []string) error {
 	if settings.TextOf(settings.Fields(d.Values["on_destroy"])["unknown_disks"]) == unknownDestroy {
 		return nil
@@ -153,9 +153,9 @@ func (k *Kind) CheckUnknown(d settings.Document, values map[string]string, known
 	return nil
 }
 
-// unknownDisks are the volumes that neither the template nor the configuration
-// put there, as PVE writes them. Detached ones are never known. What the guest does not own
-// survives it, and is left out: another guest's volume, and a device of the node.
+// unknownDisks returns the volumes that come from neither the template nor the configuration, in
+// PVE's syntax. Detached volumes always count as unknown. Other guests' volumes and host devices
+// are omitted, because they survive the guest.
 func (k *Kind) unknownDisks(vmid int, values map[string]string, known []string) []string {
 	var unknown []string
 	for _, slot := range k.volumeSlots(values) {
@@ -170,7 +170,7 @@ func (k *Kind) unknownDisks(vmid int, values map[string]string, known []string) 
 
 func isDetached(slot string) bool { return guestconfig.UnusedSlots.Has(slot) }
 
-// volumeSlots are the slots that hold a volume which goes with the guest, sorted.
+// volumeSlots returns the sorted slots whose volumes are destroyed with the guest.
 func (k *Kind) volumeSlots(values map[string]string) []string {
 	var slots []string
 	for key, value := range values {
@@ -182,15 +182,15 @@ func (k *Kind) volumeSlots(values map[string]string) []string {
 	return slots
 }
 
-// Attached are the same without the volumes that were detached.
+// Attached is like volumeSlots, but omits detached volumes.
 func (k *Kind) Attached(values map[string]string) []string {
 	return slices.DeleteFunc(k.volumeSlots(values), isDetached)
 }
 
-// UnknownDisksError is a guest that is not destroyed for its volumes.
+// UnknownDisksError reports a guest that was not destroyed because it has unknown volumes.
 type UnknownDisksError struct {
 	Kind guestconfig.Kind
-	// Disks are as PVE writes them, with their slots.
+	// Disks are slot=value pairs in PVE's syntax.
 	Disks []string
 }
 
@@ -216,7 +216,8 @@ func (e *UnknownDisksError) Error() string {
 		"To keep one, reassign it to another %[1]s in Proxmox VE (Reassign Owner); detaching it is not enough", e.Kind)
 }
 
-// Everything is what a configuration names, in force or waiting for that.
+// Everything returns all values of a configuration, current or pending. Current values take
+// precedence.
 func Everything(config *guestconfig.Config) map[string]string {
 	values := maps.Clone(config.Pending)
 	if values == nil {
@@ -226,8 +227,8 @@ func Everything(config *guestconfig.Config) map[string]string {
 	return values
 }
 
-// managedBy says what in the cluster stands on a guest beside its own HA and replication;
-// what cannot be asked is left to PVE, which refuses as well.
+// managedBy describes the guest's HA resource and replication jobs that are not in its state. Read
+// errors are ignored, because PVE rejects the destroy as well.
 func managedBy(ctx context.Context, client *proxmox.Client, state settings.Document) string {
 	var reasons []string
 	guest := proxmox.Guest{VMID: state.Integer("vmid"), Node: state.Text("node")}

@@ -28,9 +28,9 @@ var (
 	vmidForm = regexp.MustCompile(`^(?:([A-Za-z0-9-]+)/)?(\d{1,9})$`)
 )
 
-// Import takes a guest that carries this provider's marker into the state: by its uid,
-// its vmid, or node/vmid; or one without a marker, by adopt:vmid. It finds the guest
-// and its uid; the read that follows fills the rest.
+// Import imports a guest that has this provider's marker by uid, vmid or node/vmid, or an unmarked
+// guest by adopt:vmid. It only finds the guest and its uid; the read that follows fills in the
+// rest.
 func (r *Resource) Import(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	client := r.Client(&resp.Diagnostics)
 	if client == nil || !r.Data.RequireVMIDRange(&resp.Diagnostics) {
@@ -52,7 +52,7 @@ func (r *Resource) Import(ctx context.Context, req resource.ImportStateRequest, 
 	search := search{kind: r.Kind, client: client, bounds: r.Data.VMIDRange}
 	guest, err := search.find(ctx, id)
 	if err == nil && uid.ValueString() != "" && uid.ValueString() != guest.UID {
-		err = fmt.Errorf("%s %d carries the marker of another guest than the one wanted: its uid is %s", r.Kind, guest.VMID, guest.UID)
+		err = fmt.Errorf("%s %d is not the requested guest: its marker has the uid %s", r.Kind, guest.VMID, guest.UID)
 	}
 	if err != nil {
 		explain.AddError(&resp.Diagnostics, fmt.Sprintf("import %q", id), err)
@@ -75,8 +75,8 @@ func (r *Resource) Import(ctx context.Context, req resource.ImportStateRequest, 
 	SaveIdentity(ctx, resp.Identity, state, &resp.Diagnostics)
 }
 
-// nameUnnamed gives an imported guest without a name the host name that Proxmox VE gives it, such
-// as VM104, for as long as the state has that: the attribute is required.
+// nameUnnamed gives an imported guest without a name Proxmox VE's default host name, such as VM104,
+// because the attribute is required. Refreshes keep that name for as long as the state has it.
 func (f *Refresh) nameUnnamed(state settings.Document) {
 	name := "VM" + strconv.Itoa(f.Guest.VMID)
 	if f.kind.Kind == guestconfig.KindContainer {
@@ -87,13 +87,13 @@ func (f *Refresh) nameUnnamed(state settings.Document) {
 	}
 }
 
-// adoptsMark is before the uid for a guest that is being adopted, in the state's note
-// of what was applied.
+// adoptsMark prefixes the uid of a guest that is being adopted, in the state's record of applied
+// settings.
 const adoptsMark = "adopts:"
 
-// readopt finds out again what was known of a guest that is being adopted: of an apply
-// whose provider is killed Terraform keeps no private state. Whether that apply wrote
-// the marker, its uid tells; a guest without one is known by its network devices.
+// readopt recovers the identity of a guest that is being adopted, because Terraform keeps no
+// private state when the provider is killed during an apply. The uid shows whether that apply wrote
+// the marker; an unmarked guest is recognized by its network devices.
 func (k *Kind) readopt(ctx context.Context, client *proxmox.Client, state settings.Document, guest proxmox.Guest, private tfbase.PrivateWriter, diags *diag.Diagnostics) proxmox.Guest {
 	for _, each := range strings.Fields(state.Text(settings.AppliedName)) {
 		if uid, adopts := strings.CutPrefix(each, adoptsMark); adopts {
@@ -102,7 +102,7 @@ func (k *Kind) readopt(ctx context.Context, client *proxmox.Client, state settin
 	}
 	config, err := client.Pending(ctx, k.Kind, guest.Node, guest.VMID)
 	if err != nil || guest.UID == "" {
-		return guest // What is wrong with it is told by who looks next.
+		return guest // The next read reports the problem.
 	}
 	seen := state.Clone()
 	k.reportAddresses(seen, config, Found{}, nil, false)
@@ -113,18 +113,18 @@ func (k *Kind) readopt(ctx context.Context, client *proxmox.Client, state settin
 	return guest
 }
 
-// saveAdoption notes what a guest is known by until its marker is written.
+// saveAdoption saves the identity by which a guest is recognized until its marker is written.
 func saveAdoption(ctx context.Context, private tfbase.PrivateWriter, guest proxmox.Guest, diags *diag.Diagnostics) {
 	tfbase.SetPrivate(ctx, private, privateAdopting, guest.UID, diags)
 	saveBirth(ctx, private, guest, diags)
 }
 
-// search finds the guest that an import names.
+// search finds the guest that an import ID refers to.
 type search struct {
 	kind   *Kind
 	client *proxmox.Client
 	bounds proxmox.VMIDRange
-	// adopts is set for a guest that is to be without a marker.
+	// adopts is set for an adopt: ID, whose guest must not have a marker.
 	adopts bool
 }
 
@@ -137,7 +137,8 @@ func (s *search) find(ctx context.Context, id string) (proxmox.Guest, error) {
 	}
 	match := vmidForm.FindStringSubmatch(id)
 	if match == nil {
-		return proxmox.Guest{}, fmt.Errorf("%q is no import id: give the %[2]s's uid, its vmid, node/vmid such as pve1/20007, or adopt:vmid for a %[2]s that has no marker yet", id, s.kind)
+		return proxmox.Guest{}, fmt.Errorf("%q is not a valid import ID: use the %[2]s's uid, its vmid, node/vmid such as pve1/20007, "+
+			"or adopt:vmid for a %[2]s that has no marker yet", id, s.kind)
 	}
 	vmid, err := strconv.Atoi(match[2])
 	if err != nil {
@@ -157,13 +158,13 @@ func (s *search) byUID(ctx context.Context, uid string) (proxmox.Guest, error) {
 	case 1:
 		return s.byVMID(ctx, "", guests[0].VMID)
 	}
-	return proxmox.Guest{}, fmt.Errorf("%ss %d and %d both carry the uid %s: remove the marker's line from the notes of the wrong one",
+	return proxmox.Guest{}, fmt.Errorf("%ss %d and %d both have the uid %s: remove the marker line from the notes of the wrong one",
 		s.kind, guests[0].VMID, guests[1].VMID, uid)
 }
 
 func (s *search) byVMID(ctx context.Context, node string, vmid int) (proxmox.Guest, error) {
 	if !s.bounds.Contains(vmid) {
-		return proxmox.Guest{}, fmt.Errorf("guest %d is outside the provider's vmid_range, %s, where nothing is changed or destroyed", vmid, s.bounds)
+		return proxmox.Guest{}, fmt.Errorf("guest %d is outside the provider's vmid_range, %s, so the provider cannot manage it", vmid, s.bounds)
 	}
 	listed, ok, err := s.client.View.Guest(ctx, vmid)
 	switch {
@@ -182,22 +183,22 @@ func (s *search) byVMID(ctx context.Context, node string, vmid int) (proxmox.Gue
 	}
 	switch {
 	case config.Template() && !s.client.OfTemplates():
-		return proxmox.Guest{}, fmt.Errorf("%s %d is a template, not a machine", s.kind, vmid)
+		return proxmox.Guest{}, fmt.Errorf("%s %d is a template, not a regular guest", s.kind, vmid)
 	case s.adopts && s.client.OfTemplates():
-		return proxmox.Guest{}, fmt.Errorf("%s %d is in the template_range, and templates are not adopted: it can be cloned as it is", s.kind, vmid)
+		return proxmox.Guest{}, fmt.Errorf("%s %d is in the template_range, and templates cannot be adopted: clone it without importing it", s.kind, vmid)
 	case !config.Template() && s.client.OfTemplates() && !isBeingMade(config):
-		return proxmox.Guest{}, fmt.Errorf("%s %d is no template", s.kind, vmid)
+		return proxmox.Guest{}, fmt.Errorf("%s %d is not a template", s.kind, vmid)
 	}
 	return s.claim(config)
 }
 
-// isBeingMade reports whether a guest's creation has not come to its end.
+// isBeingMade reports whether a guest's marker shows its creation as unfinished.
 func isBeingMade(config *guestconfig.Config) bool {
 	marker, marked := config.Marker()
 	return marked && marker.Creating
 }
 
-// claim decides by the marker whether the guest may be imported as is wanted.
+// claim checks the guest's marker to decide whether it can be imported or adopted as requested.
 func (s *search) claim(config *guestconfig.Config) (proxmox.Guest, error) {
 	guest := proxmox.Guest{
 		Kind: s.kind.Kind, VMID: config.VMID, Node: config.Node,
@@ -210,14 +211,16 @@ func (s *search) claim(config *guestconfig.Config) (proxmox.Guest, error) {
 	case lifecycle.HoldsVolumes(config):
 		return guest, fmt.Errorf("%s is the holder of a volume: import its disk as a proxmox_volume, by the volume's id", who)
 	case holds:
-		return guest, fmt.Errorf("%s holds volumes of container %d, whose reinstallation was not finished: apply that one, which then destroys this one", who, heldFor)
+		return guest, fmt.Errorf("%s holds volumes of container %d, whose reinstall was not finished: apply that container's resource, "+
+			"which finishes the reinstall and destroys this holder", who, heldFor)
 	case !marked && !s.adopts:
-		return guest, fmt.Errorf("%s carries no marker of this provider, so that it is somebody else's. To hand it over, import %q: "+
-			"the next apply writes the marker, and until then nothing is changed", who, adopt+strconv.Itoa(config.VMID))
+		return guest, fmt.Errorf("%s has no marker, so this provider does not manage it. To adopt it, import %q: the next apply writes "+
+			"the marker, and until then nothing is changed", who, adopt+strconv.Itoa(config.VMID))
 	case marked && s.adopts:
-		return guest, fmt.Errorf("%s carries a marker already, uid %s: import it as %d", who, marker.UID, config.VMID)
+		return guest, fmt.Errorf("%s already has a marker, uid %s: import it as %d", who, marker.UID, config.VMID)
 	case s.adopts && !guest.Known():
-		return guest, fmt.Errorf("%s lacks what it could be known by until its marker is written (its %s): give it that first", who, s.kind.Birthmark)
+		return guest, fmt.Errorf("%s cannot be adopted without its %s, which the provider needs to recognize it until the marker is "+
+			"written: set that in Proxmox VE first", who, s.kind.Birthmark)
 	case s.adopts:
 		marker.UID = codec.NewUID()
 	}
@@ -233,11 +236,11 @@ func (s *search) absent(ctx context.Context, vmid int) error {
 	if free {
 		return fmt.Errorf("there is no %s %d in the cluster", s.kind, vmid)
 	}
-	return fmt.Errorf("guest %d exists, but the token may not see it: the privilege VM.Audit on /vms/%d is missing", vmid, vmid)
+	return fmt.Errorf("guest %d exists, but the token cannot see it: the privilege VM.Audit on /vms/%d is missing", vmid, vmid)
 }
 
-// SpareConfig takes defaults out of a configuration that is generated from a state:
-// most of a guest's settings hold them, and what is left out is inherited.
+// SpareConfig removes defaults from a configuration that is generated from a state. Most of a
+// guest's settings are at their defaults, and omitted ones are inherited.
 func (r *Resource) SpareConfig(ctx context.Context, config *tfsdk.State, diags *diag.Diagnostics) {
 	d := settings.Load(ctx, *config, diags)
 	if diags.HasError() || !d.Exists() {
@@ -248,7 +251,7 @@ func (r *Resource) SpareConfig(ctx context.Context, config *tfsdk.State, diags *
 		d.Put(around.Spare(ctx, d.Object()))
 	}
 	if template, ok := d.Values["template"].(types.Int64); ok && template.ValueInt64() == 0 {
-		d.Values["template"] = types.Int64Null() // An import does not know it.
+		d.Values["template"] = types.Int64Null() // An import cannot know the template.
 	}
 	d.Save(ctx, &config.Raw, diags)
 }

@@ -11,9 +11,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// The state holds what is configured, and within a configured device what only Proxmox VE can
-// report. With the provider's report_inherited_values it holds every setting. Both are planned
-// last, so that no other step of the plan mistakes them for a change.
+// The state contains what is configured and, within a configured device, the values that only
+// Proxmox VE can report. With the provider's report_inherited_values it contains every setting.
+// Both are planned last, so that no other step of the plan mistakes them for a change.
 
 // Save completes the plan with the values that are reported without being configured, and writes
 // it to the response.
@@ -30,7 +30,7 @@ func (d *Draft) Save(ctx context.Context, resp *resource.ModifyPlanResponse) {
 	d.Plan.Save(ctx, &resp.Plan.Raw, d.Diags)
 }
 
-// inherit gives a state the guest's own values for the settings that isOpen selects.
+// inherit sets the settings that isOpen selects to the guest's actual values.
 func (k *Kind) inherit(state settings.Document, config *guestconfig.Config, isOpen func(attr.Value) bool) {
 	state.Put(k.Table.Inherit(k.Table.Own(state), k.Everything(Wanted(config)), isOpen))
 }

@@ -1,6 +1,6 @@
-// Package guests is what the resources of VMs and of containers have in common:
-// plan, apply, refresh, import and destruction of a guest whose settings are in a
-// table. A kind adds its table, its words and the steps that are its own.
+// Package guests implements what the VM and container resources share: plan, apply, refresh, import
+// and destroy of a guest whose settings are in a table. A [Kind] adds its table, its texts and its
+// own steps.
 package guests
 
 import (
@@ -17,30 +17,30 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// Kind is what tells the resource of one kind of guests from that of the other.
+// Kind describes what differs between the VM and the container resource.
 type Kind struct {
 	guestconfig.Kind
-	// NameAttribute holds the guest's name.
+	// NameAttribute is the attribute that contains the guest's name.
 	NameAttribute string
-	// Birthmark is what a guest without a marker is known by, for a human.
+	// Birthmark describes, for messages, what identifies a guest that has no marker.
 	Birthmark string
-	// Table are the settings.
+	// Table contains the settings.
 	Table *settings.Group
-	// Network is the group of the network devices, whose address MAC finds.
+	// Network is the group of network devices. MAC extracts a device's MAC address.
 	Network *settings.Group
 	MAC     func(value string) (mac string, ok bool)
-	// Clones reports whether a new guest has devices of what it is made from.
+	// Clones reports whether a new guest inherits devices from its source.
 	Clones func(config settings.Document) bool
-	// Content is what a storage has to allow for the guest's volumes.
+	// Content is the content type that a storage must allow for the guest's volumes.
 	Content string
-	// Addresses finds the addresses of a guest's network devices, asking for them
-	// once, without waiting, where asks is set; d is its plan or state.
+	// Addresses returns the addresses of a guest's network devices. If asks is set, it queries the
+	// guest once, without waiting. d is the guest's plan or state.
 	Addresses func(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document, asks bool) Found
-	// AddressSources are what the addresses of a network device depend on.
+	// AddressSources returns the values that a network device's addresses depend on.
 	AddressSources func(d settings.Document, slot string) []attr.Value
 }
 
-// title is the kind at the beginning of a sentence.
+// title returns the kind's name for the start of a sentence.
 func (k *Kind) title() string {
 	if k.Kind == guestconfig.KindContainer {
 		return "Container"
@@ -48,31 +48,31 @@ func (k *Kind) title() string {
 	return k.String()
 }
 
-// capability names one of the kind's capabilities.
+// capability returns the name of the kind's capability for an action.
 func (k *Kind) capability(action string) string { return strings.ToLower(k.String()) + "." + action }
 
-// isDevice reports whether a configuration key shows in "devices".
+// isDevice reports whether a configuration key appears in "devices".
 func (k *Kind) isDevice(key string) bool {
 	return isDetached(key) || slices.ContainsFunc(k.Table.Groups, func(g *settings.Group) bool { return g.InDevices && g.Has(key) })
 }
 
-// isVolume reports whether a configuration key holds a volume that goes with the guest.
+// isVolume reports whether a configuration key contains a volume that is destroyed with the guest.
 func (k *Kind) isVolume(key, value string) bool {
 	return isDetached(key) || slices.ContainsFunc(k.Table.Groups, func(g *settings.Group) bool { return g.Volume != nil && g.Has(key) && g.Volume(value) })
 }
 
-// Everything are all settings that a configuration's values hold, an object of the table.
+// Everything reads all settings in a configuration's values into an object of the table's type.
 func (k *Kind) Everything(values map[string]string) attr.Value {
 	return (&settings.Reader{Values: values, Purpose: settings.Importing}).Object(k.Table, "", nil)
 }
 
-// Describe names the guest of a state for a human.
+// Describe names the guest of a state for messages.
 func (k *Kind) Describe(state settings.Document) string {
 	return fmt.Sprintf("%s %d %q", k, state.Integer("vmid"), state.Text(k.NameAttribute))
 }
 
-// waiting names the attributes of the table that differ between what is planned and
-// what is held in what waits for the guest's next start, sorted.
+// waiting returns the sorted names of the attributes whose change from held to planned stays
+// pending until the guest's next start.
 func (k *Kind) waiting(planned, held map[string]attr.Value, waits func(settings.Live) bool) []string {
 	var names []string
 	for i := range k.Table.Settings {
@@ -90,8 +90,7 @@ func (k *Kind) waiting(planned, held map[string]attr.Value, waits func(settings.
 	return names
 }
 
-// Restarts reports whether an update may restart the guest, which is only the
-// case where the plan says so.
+// Restarts reports whether the plan allows an update to reboot the guest.
 func (k *Kind) Restarts(plan, state settings.Document) bool {
 	stops := plan.Text("power") == PowerStopped && powers(plan, state)
 	if plan.Text("reboot") != rebootAuto || state.Text("status") != PowerRunning || !state.Provisioned() || stops {
@@ -100,7 +99,7 @@ func (k *Kind) Restarts(plan, state settings.Document) bool {
 	return len(state.List("reboot_required")) > 0 || len(k.waiting(plan.Values, state.Values, settings.MayWait)) > 0
 }
 
-// progress passes the lines of a task's log on to Terraform's log.
+// progress returns a function that forwards task log lines to Terraform's log.
 func progress(ctx context.Context) func(string) {
 	return func(line string) { tfbase.Log(ctx, line, nil) }
 }

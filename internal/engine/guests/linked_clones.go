@@ -16,8 +16,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// CheckLinkedClones names the linked clones that keep a template from being destroyed, once in a
-// run. Only one that this provider manages can be replaced first.
+// CheckLinkedClones reports, once per run, the linked clones that prevent a template from being
+// destroyed. Managed clones are only a warning, because the run can replace them first.
 func (r *Resource) CheckLinkedClones(ctx context.Context, vmid int, diags *diag.Diagnostics) {
 	if vmid == 0 || !r.Ready() || !r.Data.Claim("linked clones of "+strconv.Itoa(vmid)) {
 		return
@@ -48,8 +48,8 @@ func (r *Resource) CheckLinkedClones(ctx context.Context, vmid int, diags *diag.
 	}
 }
 
-// linkedClones finds the guests whose volumes depend on a template's, as far as the token sees them. On
-// LVM-thin none does.
+// linkedClones returns the guests visible to the token whose volumes depend on a template's. On
+// LVM-thin there are none.
 func (k *Kind) linkedClones(ctx context.Context, client *proxmox.Client, vmid int) ([]proxmox.Resource, error) {
 	listed, exists, err := client.View.Guest(ctx, vmid)
 	if err != nil || !exists {
@@ -76,8 +76,8 @@ func (k *Kind) linkedClones(ctx context.Context, client *proxmox.Client, vmid in
 	return slices.SortedFunc(maps.Values(clones), func(a, b proxmox.Resource) int { return a.VMID - b.VMID }), nil
 }
 
-// identify reads a guest's name, which the cluster's list lacks for a new one, and whether it has
-// a marker of this provider.
+// identify reads a guest's name, which the cluster's list lacks for a new guest, and whether it has
+// this provider's marker.
 func identify(ctx context.Context, client *proxmox.Client, guest proxmox.Resource) (name string, marked bool) {
 	config, err := client.View.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, guest.VMID)
 	if err != nil {

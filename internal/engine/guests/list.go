@@ -12,24 +12,25 @@ import (
 
 var _ tflist.ListResourceWithConfigure = (*ListResource)(nil)
 
-// ListResource lists the guests of a kind that are ours.
+// ListResource lists the managed guests of a kind.
 type ListResource struct {
 	*Resource
 	importer listing.Importer
 }
 
-// NewList returns the list resource of a kind; r is part of importer, which reads the
-// guests that are found.
+// NewList returns the list resource of a kind. importer, which embeds r, reads the guests that are
+// found.
 func NewList(r *Resource, importer listing.Importer) tflist.ListResource {
 	return &ListResource{r, importer}
 }
 
-// ListResourceConfigSchema describes what can be asked for.
+// ListResourceConfigSchema returns the schema of the filters.
 func (l *ListResource) ListResourceConfigSchema(_ context.Context, _ tflist.ListResourceSchemaRequest, resp *tflist.ListResourceSchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: fmt.Sprintf("The %[1]ss in the provider's `vmid_range` that carry its marker, finished or not; templates are not listed. "+
-			"`unmanaged = true` lists those without a marker instead. Each can be imported by its identity. It reads the configuration of each %[1]s in the range that the filters let pass, "+
-			"and with `include_resource` all that an import reads.", l.Kind),
+		MarkdownDescription: fmt.Sprintf("Lists the %[1]ss in the provider's `vmid_range` that have its marker, fully provisioned or "+
+			"not. Templates are not listed. `unmanaged = true` lists those without a marker instead. Each can be imported by its "+
+			"identity. Listing reads the configuration of each %[1]s in the range that matches the filters and, with "+
+			"`include_resource`, everything that an import reads.", l.Kind),
 		Attributes: listing.GuestAttributes(),
 	}
 }

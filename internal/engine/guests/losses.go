@@ -22,22 +22,23 @@ import (
 // loss is a guest that a plan destroys.
 type loss struct {
 	guest tfbase.ManagedGuest
-	// replaced is set where a new guest takes its place, keepsID where that is configured with its id.
+	// replaced is set if a new guest takes its place, keepsID if that guest is configured with the
+	// same VMID.
 	replaced, keepsID bool
-	// guessed is set where only its name says that it is the one that is replaced.
+	// guessed is set if only its name suggests that it is the guest being replaced.
 	guessed bool
 
 	data   *tfbase.ProviderData
 	config *guestconfig.Config
 }
 
-// warnLosses names what PVE deletes with a guest. Each guest has its own summaries: of warnings
-// with the same one, the CLI shows only the first.
+// warnLosses warns about what PVE deletes with a guest. Each summary names the guest, because the
+// CLI shows only the first of several warnings with the same summary.
 func (r *Resource) warnLosses(ctx context.Context, l loss, diags *diag.Diagnostics) {
 	client, guest := r.Data.Client, l.guest
 	config, err := client.View.GuestConfig(ctx, guest.Kind, guest.Node, guest.VMID)
 	if err != nil {
-		return // It is gone or out of reach, which the refresh reports.
+		return // It is gone or unreachable, which the refresh reports.
 	}
 	l.data, l.config = r.Data, config
 	who, condition := fmt.Sprintf("%s %d %q", r.Kind, guest.VMID, guest.Name), ""
@@ -62,7 +63,7 @@ func (r *Resource) warnLosses(ctx context.Context, l loss, diags *diag.Diagnosti
 	if len(lost) > 0 {
 		diags.AddWarning(who+" has a firewall, ACL lines, HA rules or backup jobs, which are deleted with it", bullets(lost)+l.settingsRemedy()+condition)
 	}
-	explain.AddWarning(diags, "list all that is deleted with "+who, unread)
+	explain.AddWarning(diags, "list everything that is deleted with "+who, unread)
 }
 
 func bullets(lines []string) string { return "  - " + strings.Join(lines, "\n  - ") }
@@ -86,7 +87,8 @@ func (l loss) settingsRemedy() string {
 		"import them as proxmox_firewall, proxmox_acl, proxmox_ha_rule or proxmox_backup_job that refer to the guest's vmid, or set them up again afterwards."
 }
 
-// dataDisks are the guest's own volumes beside its boot disk or root volume, as "slot: volume".
+// dataDisks returns the guest's own volumes other than its boot disk or root volume, as "slot:
+// volume".
 func dataDisks(config *guestconfig.Config) []string {
 	if config.Template() {
 		return nil
@@ -111,8 +113,8 @@ func dataDisks(config *guestconfig.Config) []string {
 	return disks
 }
 
-// snapshots names the guest's snapshots. A configuration names the one that it stands on: where
-// there is none, nothing is asked.
+// snapshots returns the names of the guest's snapshots. It makes no API call if the configuration
+// has no parent snapshot.
 func (l loss) snapshots(ctx context.Context) ([]string, error) {
 	if l.config.Get("parent") == "" {
 		return nil, nil
@@ -121,8 +123,8 @@ func (l loss) snapshots(ctx context.Context) ([]string, error) {
 	return proxmox.SnapshotNames(snapshots), err
 }
 
-// firewall describes the guest's firewall. It takes two calls, which a destruction spends only
-// where a network device is filtered.
+// firewall describes the guest's firewall. That takes two API calls, so a plain destroy skips it
+// unless a network device has the firewall enabled.
 func (l loss) firewall(ctx context.Context) ([]string, error) {
 	scope := proxmox.FirewallScope{Kind: proxmox.FirewallVM, VMID: l.guest.VMID, Node: l.guest.Node}
 	if l.guest.Kind == guestconfig.KindContainer {
@@ -156,7 +158,7 @@ func (l loss) firewall(ctx context.Context) ([]string, error) {
 	return []string{fmt.Sprintf("firewall %s (%s)", scope, strings.Join(parts, ", "))}, nil
 }
 
-// aclLines names the lines on the guest's path that the token may see, by their import ids.
+// aclLines returns the import IDs of the ACL entries on the guest's path that the token can see.
 func (l loss) aclLines(ctx context.Context) ([]string, error) {
 	lines, err := l.data.Client.View.List(ctx, "/access/acl", nil, nil)
 	path := "/vms/" + strconv.Itoa(l.guest.VMID)
@@ -176,10 +178,10 @@ func (l loss) aclLines(ctx context.Context) ([]string, error) {
 	return found, err
 }
 
-// firstWithHARules is the first version of PVE that has HA rules.
+// firstWithHARules is the first major version of PVE with HA rules.
 const firstWithHARules = 9
 
-// haRules names the rules that lose the guest when it leaves HA.
+// haRules describes the rules that lose the guest when it leaves HA.
 func (l loss) haRules(ctx context.Context) ([]string, error) {
 	client := l.data.Client
 	if listed, _, err := client.View.Guest(ctx, l.guest.VMID); err != nil || listed.HAState == "" {
@@ -200,8 +202,8 @@ func (l loss) haRules(ctx context.Context) ([]string, error) {
 	return found, err
 }
 
-// backupJobs names the jobs that list the guest's id: a purge takes it out of them, and a new
-// guest with another id is not in them.
+// backupJobs describes the jobs that list the guest's VMID. A purge removes the guest from them,
+// and they do not cover a new guest with another VMID.
 func (l loss) backupJobs(ctx context.Context) ([]string, error) {
 	if !l.guest.Purge && (!l.replaced || l.keepsID) {
 		return nil, nil
@@ -223,7 +225,7 @@ func (l loss) backupJobs(ctx context.Context) ([]string, error) {
 	return found, err
 }
 
-// fate says what becomes of a rule or job with these members when one goes.
+// fate describes what happens to a rule or job with these members when one of them is removed.
 func fate(members []string) string {
 	if len(members) == 1 {
 		return " (deleted: this is its only guest)"

@@ -31,26 +31,27 @@ func placementAttribute(kind string) schema.Attribute {
 		Validators: []validator.String{
 			stringvalidator.OneOf("spread"), stringvalidator.AlsoRequires(path.MatchRoot("allowed_nodes")), stringvalidator.ConflictsWith(path.MatchRoot("node")),
 		},
-		MarkdownDescription: fmt.Sprintf("`spread` chooses the node during the apply: of the `allowed_nodes` that are online and have the %[1]s's storages and bridges, "+
-			"the one with the least configured guest memory for its size. Guests that the same apply creates count. It never moves an existing %[1]s.", kind),
+		MarkdownDescription: fmt.Sprintf("`spread` chooses the node during the apply: of the `allowed_nodes` that are online and have "+
+			"the %[1]s's storages and bridges, the one with the least configured guest memory relative to its total memory. "+
+			"Guests that the same apply creates are counted. It never moves an existing %[1]s.", kind),
 	}
 }
 
 // spreads reports whether a new guest's node is chosen during the apply.
 func spreads(config settings.Document) bool { return !settings.IsNull(config.Values[placementName]) }
 
-// placements are a run's choices of nodes.
+// placements tracks the node choices of one run.
 type placements struct {
 	mu sync.Mutex
-	// planned is what the plan of a new guest found. The CLI plans a guest again, in this process,
-	// right before it creates it.
+	// planned contains the candidates that each new guest's plan found. The CLI plans a guest
+	// again, in the same process, right before creating it.
 	planned map[configKey]candidates
-	// created are the guests that this run is creating or has created. The cluster lists one late, and
-	// at first with its template's node and memory.
+	// created lists the guests that this run is creating or has created. The cluster lists a new
+	// guest late, and at first with its template's node and memory.
 	created []*placement
 }
 
-// configKey identifies a configuration, which may hold secrets.
+// configKey is a hash of a configuration, which may contain secrets.
 type configKey [sha256.Size]byte
 
 func keyOf(config settings.Document) configKey {
@@ -63,23 +64,23 @@ type candidates struct {
 	memory int64
 }
 
-// placement is a guest on its node, with its memory in bytes.
+// placement is a guest, its node and its memory in bytes.
 type placement struct {
 	name, node string
 	memory     int64
 }
 
-// memoryOf is the memory in a guest's settings in bytes, 0 where they do not tell.
+// memoryOf returns the memory in a guest's settings in bytes, or 0 if it is not known.
 func memoryOf(values map[string]attr.Value) int64 {
 	mib, _ := settings.Fields(values["memory"])["mib"].(types.Int64)
 	return mib.ValueInt64() << 20
 }
 
-// defaultMemory is that of a VM or container which sets none.
+// defaultMemory is the memory of a VM or container that sets none, in bytes.
 const defaultMemory = 512 << 20
 
-// CheckNodes runs the checks of a plan. For a new guest with placement it runs them for each allowed
-// node: those that pass are the ones that the apply chooses from.
+// CheckNodes runs a plan's checks. For a new guest with placement it runs them once per allowed
+// node, and the apply chooses among the nodes that pass.
 func (r *Resource) CheckNodes(d *Draft, check func()) {
 	if !d.Creates() || !spreads(d.Config) || d.Client == nil {
 		check()
@@ -112,7 +113,7 @@ func (r *Resource) CheckNodes(d *Draft, check func()) {
 	tfbase.PerRun[placements](r.Data).plan(keyOf(d.Config), candidates{nodes: fit, memory: cmp.Or(memoryOf(d.Will()), defaultMemory)})
 }
 
-// isAboutNode reports whether a diagnostic holds only for the node that was checked.
+// isAboutNode reports whether a diagnostic applies only to the node that was checked.
 func isAboutNode(found diag.Diagnostic) bool {
 	located, ok := found.(diag.DiagnosticWithPath)
 	return ok && located.Path().Equal(settings.At("node"))
@@ -127,7 +128,7 @@ func (p *placements) plan(key configKey, found candidates) {
 	p.planned[key] = found
 }
 
-// checkOn runs the checks as if a node were configured, and returns what they found.
+// checkOn runs the checks as if node were configured, and returns their diagnostics.
 func (d *Draft) checkOn(node attr.Value, check func()) diag.Diagnostics {
 	var found diag.Diagnostics
 	diags, configured, planned := d.Diags, d.Config.Values["node"], d.Plan.Values["node"]
@@ -137,7 +138,7 @@ func (d *Draft) checkOn(node attr.Value, check func()) diag.Diagnostics {
 	return found
 }
 
-// placed does the work of an apply, for a new guest on the node that it is placed on.
+// placed calls work, after choosing the node if the guest is new.
 func (a *Apply) placed(ctx context.Context, work func(context.Context) error) error {
 	if _, isGuest := a.Config.Values[placementName]; !isGuest || a.State.Exists() {
 		return work(ctx)
@@ -152,8 +153,8 @@ func (a *Apply) placed(ctx context.Context, work func(context.Context) error) er
 	return err
 }
 
-// place chooses the node of a new guest with placement, and counts any new guest whose node and
-// memory are known for the choices that follow.
+// place chooses the node of a new guest with placement. Any new guest whose node and memory are
+// known is counted in later choices.
 func (a *Apply) place(ctx context.Context) (*placement, error) {
 	run := a.placements
 	guest := &placement{name: a.Plan.Text(a.Kind.NameAttribute), node: a.Plan.Text("node"), memory: memoryOf(a.Plan.Values)}
@@ -181,8 +182,8 @@ func (p *placements) forget(guest *placement) {
 	p.created = slices.DeleteFunc(p.created, func(other *placement) bool { return other == guest })
 }
 
-// emptiest is the candidate whose memory is least spoken for once it has the guest. Where the token
-// may not read the memory of all of them, they count as equal.
+// emptiest returns the candidate with the lowest share of its memory allocated once it has the
+// guest. If the token cannot read the memory of all nodes, they are treated as equal in size.
 func (p *placements) emptiest(ctx context.Context, client *proxmox.Client, of candidates) (string, error) {
 	nodes, err := client.View.Nodes(ctx)
 	if err != nil {

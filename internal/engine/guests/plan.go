@@ -18,43 +18,44 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// Draft is a plan being made.
+// Draft is a plan under construction.
 type Draft struct {
 	Kind                *Kind
 	Config, State, Plan settings.Document
 	Applied             settings.Applied
 	Defaults            tfbase.Defaults
-	// Known are the slots of the volumes that go with the guest.
+	// Known lists the slots of the volumes that are destroyed with the guest.
 	Known []string
-	// Client is nil while the cluster cannot be asked.
+	// Client is nil while the cluster cannot be queried.
 	Client *proxmox.Client
 	Diags  *diag.Diagnostics
-	// Imported is set from the import on until the first change.
+	// Imported is set from the import until the first change.
 	Imported bool
-	// Adopting is the uid for a guest that is to be adopted.
+	// Adopting is the uid assigned to a guest that is being adopted.
 	Adopting string
-	// Has are all settings of the guest, or of a new one those of what it is made from:
-	// an object of the table, nil while they are not known.
+	// Has contains all settings of the guest or, for a new guest, of its source. It is an object of
+	// the table's type, or nil while unknown.
 	Has attr.Value
-	// Rebuilds is set where the update makes the guest anew under its id.
+	// Rebuilds is set if the update recreates the guest under the same VMID.
 	Rebuilds bool
-	// Replaces are the attributes for which another guest is made.
+	// Replaces lists the attributes that force replacement.
 	Replaces path.Paths
-	// Predecessor is the id of the guest that a new one replaces, in the second plan of a
-	// replacement; else 0.
+	// Predecessor is the VMID of the replaced guest in the second plan of a replacement, and
+	// otherwise 0.
 	Predecessor int
-	// standing is how the guest stood at the last refresh.
+	// ownership is the guest's ownership state at the last refresh.
 	ownership string
-	// sameTags is set where the configured tags differ from the guest's only in a case
-	// that the cluster does not keep.
+	// sameTags is set if the configured tags differ from the guest's only in case, and the cluster
+	// does not preserve case.
 	sameTags bool
-	// offline are the nodes that the guest is configured for and cannot migrate to.
+	// offline lists the nodes that the guest cannot migrate to because they are offline.
 	offline []string
 }
 
-// BeginPlan begins with what is configured and what there is. The draft is nil after an
-// error, and where the guest is to be destroyed, which it checks. A cluster that does not
-// answer stops the plan, and does not hold it up: call cancel when it has ended.
+// BeginPlan loads the configuration and state into a Draft. The Draft is nil on error, and for a
+// destroy, which BeginPlan checks itself. The context has the read timeout, so that an unresponsive
+// cluster fails the plan instead of blocking it. The caller must call the cancel function when
+// done.
 func (r *Resource) BeginPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) (context.Context, *Draft, context.CancelFunc) {
 	ctx, cancel := r.WithReadTimeout(ctx)
 	if req.Plan.Raw.IsNull() {
@@ -87,8 +88,9 @@ func (r *Resource) BeginPlan(ctx context.Context, req resource.ModifyPlanRequest
 	return ctx, d, cancel
 }
 
-// PlanReplacement says for what the guest is replaced, and checks that the old one can
-// go. One that is gone and left something is replaced for that: it goes with the old one.
+// PlanReplacement sets the attributes that force replacement, and checks that the old guest can be
+// destroyed. A guest that is gone but left something behind is replaced, so that the destroy cleans
+// that up.
 func (r *Resource) PlanReplacement(ctx context.Context, d *Draft, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if d.isGone() {
 		d.Plan.SetUnknown("status")
@@ -102,9 +104,8 @@ func (r *Resource) PlanReplacement(ctx context.Context, d *Draft, req resource.M
 	}
 }
 
-// NeedsCheck reports whether the plan changes anything that is to be checked, and refuses
-// to change a guest that has lost its marker. A new guest in place of one that is gone is
-// planned, and checked, on its own.
+// NeedsCheck reports whether the plan has changes to check, and rejects changes to a guest that has
+// lost its marker. The replacement for a guest that is gone is planned and checked separately.
 func (d *Draft) NeedsCheck() bool {
 	if d.isGone() || !d.Changes() {
 		return false
@@ -118,18 +119,18 @@ func (d *Draft) NeedsCheck() bool {
 
 func (d *Draft) isGone() bool { return d.State.Text("status") == StatusGone }
 
-// Creates reports whether the plan makes a guest. A replacement is planned
-// twice: first against the old guest, then without one.
+// Creates reports whether the plan creates a guest. A replacement is planned twice: first against
+// the old guest, then without one.
 func (d *Draft) Creates() bool { return !d.State.Exists() }
 
-// Changes reports whether the plan does anything.
+// Changes reports whether the plan changes anything.
 func (d *Draft) Changes() bool { return d.Creates() || !d.Plan.Equal(d.State) }
 
-// Unfinished reports whether the guest's creation has not come to its end.
+// Unfinished reports whether the guest exists but is not fully provisioned.
 func (d *Draft) Unfinished() bool { return d.State.Exists() && !d.State.Provisioned() }
 
-// PlanPlace plans where the guest is and how it is known, its power, and its settings as
-// far as what only one kind has depends on them.
+// PlanPlace plans the guest's node, pool, VMID, power and marker, and makes a first pass over the
+// settings, which the kind-specific steps depend on.
 func (d *Draft) PlanPlace() {
 	d.Plan = d.State.Clone()
 	if d.Creates() {
@@ -150,9 +151,9 @@ func (d *Draft) PlanSettings() {
 	d.checkHAPower()
 }
 
-// Look finds out what the guest has beside what the state says, which is no more than
-// what is configured. The refresh has just read it. Without one it is worth a call
-// only where a setting is configured that was not before: it may hold already.
+// Look loads the guest's actual settings into Has, because the state contains only the configured
+// ones. Usually the refresh has just read them. Without a refresh, it makes an API call only for a
+// newly configured setting, which may already be in effect.
 func (d *Draft) Look(ctx context.Context) {
 	if d.Client == nil || d.Plan.Equal(d.State) {
 		return
@@ -162,7 +163,7 @@ func (d *Draft) Look(ctx context.Context) {
 	if !seen && d.configuresMore() {
 		var err error
 		config, err = d.Client.View.GuestConfig(ctx, d.Kind.Kind, node, vmid)
-		seen = err == nil // Else PVE checks what cannot be checked here.
+		seen = err == nil // On error, the checks are left to PVE.
 	}
 	if seen {
 		d.Has = d.Kind.Everything(Wanted(config))
@@ -178,7 +179,7 @@ func (d *Draft) configuresMore() bool {
 	return more
 }
 
-// marks reports whether the update writes the marker into a guest without one.
+// marks reports whether the update writes the marker to an unmarked guest.
 func (d *Draft) marks() bool {
 	lost := d.State.Exists() && !settings.IsNull(d.State.Values["marked"]) && !settings.IsTrue(d.State.Values["marked"])
 	return lost && (d.Adopting != "" || settings.IsTrue(d.Plan.Values["restore_marker"]))
@@ -194,16 +195,16 @@ func (d *Draft) planMarker() {
 	}
 }
 
-// OnlyImported reports whether an imported guest is as it is configured, apart
-// from what PVE cannot say: the template, and this provider's own settings.
-// That makes no difference; the next real change records it.
+// OnlyImported reports whether an imported guest matches its configuration, apart from what PVE
+// cannot report: the template and the provider-side settings. Those cause no diff; the next real
+// change records them.
 func (d *Draft) OnlyImported() bool {
 	return d.Imported && d.State.Exists() && d.State.Provisioned() && d.Plan.Equal(d.State)
 }
 
 func (d *Draft) planTable(keepLocal bool) {
 	p := settings.Planner{Applied: d.Applied, KeepLocal: keepLocal}
-	config, state := d.Config.Object(), d.State.Object() // Each checks the type of every value.
+	config, state := d.Config.Object(), d.State.Object() // Each call type-checks every value.
 	d.Plan.Put(p.Object(d.Kind.Table, path.Empty(), config, state))
 	d.planAround(p, config, state)
 	if d.sameTags {
@@ -211,8 +212,8 @@ func (d *Draft) planTable(keepLocal bool) {
 	}
 }
 
-// Will are all settings that the guest will have, configured or not, by the names of
-// their attributes. What cannot be told is unknown.
+// Will returns all settings that the guest will have, configured or not, by attribute name. Those
+// that cannot be predicted are unknown.
 func (d *Draft) Will() map[string]attr.Value {
 	p := settings.Planner{Applied: d.Applied, Whole: true}
 	return settings.Fields(p.Object(d.Kind.Table, path.Empty(), d.Config.Object(), d.Has))
@@ -227,15 +228,14 @@ func (d *Draft) planPower() {
 	}
 }
 
-// Differs reports whether one of the attributes is planned to change.
+// Differs reports whether any of the attributes is planned to change.
 func (d *Draft) Differs(names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool {
 		return !d.Plan.Values[name].Equal(d.State.Values[name])
 	})
 }
 
-// Elements are the configured elements of a map of devices, in order of their
-// slots.
+// Elements iterates over the configured elements of a device map, sorted by slot.
 func (d *Draft) Elements(name string) func(yield func(string, map[string]attr.Value) bool) {
 	devices := settings.Entries(d.Config.Values[name])
 	return func(yield func(string, map[string]attr.Value) bool) {
@@ -247,8 +247,8 @@ func (d *Draft) Elements(name string) func(yield func(string, map[string]attr.Va
 	}
 }
 
-// Device is what the guest has at a slot, configured or not, as PVE writes it; ""
-// where there is nothing.
+// Device returns the guest's device in a slot, configured or not, in PVE's syntax, or "" if the
+// slot is empty.
 func (d *Draft) Device(slot string) string {
 	return settings.TextOf(settings.Entries(d.State.Values["devices"])[slot])
 }
@@ -262,8 +262,8 @@ func (d *Draft) refuseDamaged() {
 			d.Kind, d.Kind.Birthmark, marker))
 }
 
-// WarnReplacedImages warns of images that this run replaces under the volume id which the
-// guest refers to. The guest's configuration does not change, so its plan shows nothing.
+// WarnReplacedImages warns about images that the guest refers to and that this run replaces under
+// the same volume ID. The guest's configuration does not change, so its plan shows no diff.
 func (d *Draft) WarnReplacedImages() {
 	if d.Client == nil || d.Creates() || d.Rebuilds || len(d.Replaces) > 0 {
 		return
@@ -293,7 +293,8 @@ func (d *Draft) warnReplacedSource(at path.Path, configured, held attr.Value) {
 			"To roll out a new image, put its version into file_name, or name the image in the guest's lifecycle { replace_triggered_by }.", volid, d.Kind.Describe(d.State)))
 }
 
-// replacedImage is the volume that an unchanged attribute names, if this run replaces it.
+// replacedImage returns the volume that an unchanged attribute names, and whether this run replaces
+// it.
 func (d *Draft) replacedImage(configured, held attr.Value) (volid string, replaced bool) {
 	if !settings.IsKnown(configured) || !configured.Equal(held) {
 		return "", false

@@ -14,14 +14,15 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// planNode plans where the guest is. One that has moved to another allowed node
-// stays there; elsewhere it is migrated back.
+// planNode plans the guest's node. A guest that has moved to another allowed node stays there; from
+// any other node it is migrated back.
 func (d *Draft) planNode() {
 	config, state := d.Config.Values["node"], d.State.Values["node"]
 	d.Plan.Values["allowed_nodes"], d.Plan.Values[placementName] = d.Config.Values["allowed_nodes"], d.Config.Values[placementName]
 	allowed := d.Config.List("allowed_nodes")
 	if settings.IsKnown(config) && len(allowed) > 0 && !slices.Contains(allowed, settings.TextOf(config)) {
-		d.Diags.AddAttributeError(settings.At("node"), "node is not one of allowed_nodes", fmt.Sprintf("The %s is created on node, so add that to allowed_nodes.", d.Kind))
+		d.Diags.AddAttributeError(settings.At("node"), "node is not one of allowed_nodes", fmt.Sprintf("The %s is created on the node that the attribute node "+
+			"names, so add that node to allowed_nodes.", d.Kind))
 	}
 	switch {
 	case d.Creates() && !settings.IsNull(config):
@@ -36,7 +37,7 @@ func (d *Draft) planNode() {
 	}
 }
 
-// migrationTargets are the nodes that an existing guest would migrate to, best first.
+// migrationTargets returns the nodes that an existing guest would migrate to, best first.
 func (d *Draft) migrationTargets() []string {
 	node, allowed := d.Config.Text("node"), d.Config.List("allowed_nodes")
 	switch current := d.State.Text("node"); {
@@ -48,12 +49,12 @@ func (d *Draft) migrationTargets() []string {
 	return allowed
 }
 
-// findOfflineNodes notes which of the nodes that the guest would migrate to are offline.
+// findOfflineNodes records the offline nodes if the guest would migrate.
 func (d *Draft) findOfflineNodes(ctx context.Context) {
 	if d.Client == nil || len(d.migrationTargets()) == 0 {
 		return
 	}
-	nodes, _ := d.Client.View.Nodes(ctx) // The check of the migration reports an error.
+	nodes, _ := d.Client.View.Nodes(ctx) // The migration check reports any error.
 	for _, node := range nodes {
 		if !node.Online() {
 			d.offline = append(d.offline, node.Node)
@@ -61,8 +62,9 @@ func (d *Draft) findOfflineNodes(ctx context.Context) {
 	}
 }
 
-// planMigration plans the node that the guest migrates to. While that is offline the guest stays,
-// as after an HA failover: an error here would block every other change, and a destroy.
+// planMigration plans the node that the guest migrates to. While that node is offline, as after an
+// HA failover, the guest stays where it is: an error here would block every other change, including
+// a destroy.
 func (d *Draft) planMigration() {
 	targets := d.migrationTargets()
 	if i := slices.IndexFunc(targets, func(node string) bool { return !slices.Contains(d.offline, node) }); i >= 0 {
@@ -74,8 +76,8 @@ func (d *Draft) planMigration() {
 	}
 }
 
-// PlanAllowedNode plans one of the nodes that are allowed, for a new guest that is made from
-// nothing that is on a node already, where none is named.
+// PlanAllowedNode plans one of the allowed nodes for a new guest that configures no node and has no
+// source to take one from.
 func (d *Draft) PlanAllowedNode() {
 	if allowed := d.Config.List("allowed_nodes"); d.Plan.Values["node"].IsUnknown() && settings.IsNull(d.Config.Values["node"]) && len(allowed) > 0 && !spreads(d.Config) {
 		d.Plan.Values["node"] = types.StringValue(slices.Min(allowed))
@@ -85,9 +87,8 @@ func (d *Draft) PlanAllowedNode() {
 // Moves reports whether the update migrates the guest.
 func (d *Draft) Moves() bool { return d.State.Exists() && d.Differs("node") }
 
-// PlanFixed plans an attribute that is not changed after the guest was made. A
-// guest that is elsewhere keeps its place, and the plan says so. Where the state does
-// not say where it is, what is configured is noted.
+// PlanFixed plans a location attribute that applies only at creation. If it differs, the guest
+// stays where it is and the plan warns. If the state has no value, the configured one is recorded.
 func (d *Draft) PlanFixed(name string) {
 	config, state := d.Config.Values[name], d.State.Values[name]
 	switch {
@@ -100,15 +101,15 @@ func (d *Draft) PlanFixed(name string) {
 	}
 }
 
-// planPool plans the pool. A guest that is in another one moves; where none is configured
-// it stays where it is.
+// planPool plans the pool. A guest in another pool is moved; without a configured pool it stays
+// where it is.
 func (d *Draft) planPool() {
 	if config := d.Config.Values["pool"]; d.Creates() || !settings.IsNull(config) {
 		d.Plan.Values["pool"] = config
 	}
 }
 
-// pool is the pool that a new guest is made in, "" for none or while it is not known.
+// pool returns the pool that a new guest is created in, or "" if there is none or it is unknown.
 func pool(d settings.Document, defaults tfbase.Defaults) string {
 	if d.Values["pool"].IsUnknown() {
 		return ""
@@ -116,10 +117,10 @@ func pool(d settings.Document, defaults tfbase.Defaults) string {
 	return cmp.Or(d.Text("pool"), defaults.Pool)
 }
 
-// Pool is the pool that a new guest is made in, "" for none.
+// Pool returns the pool that a new guest is created in, or "".
 func (a *Apply) Pool() string { return pool(a.Plan, a.Defaults) }
 
-// planVMID plans the id: another one is another guest.
+// planVMID plans the VMID. Changing it forces replacement.
 func (d *Draft) planVMID() {
 	config := d.Config.Values["vmid"]
 	switch {
@@ -134,9 +135,9 @@ func (d *Draft) planVMID() {
 	}
 }
 
-// Undecided reports whether a value that would make another guest is not known
-// yet. An existing guest is not planned to be destroyed on a suspicion: it
-// stays, and if the value turns out to differ, the apply stops.
+// Undecided reports whether a value that forces replacement is still unknown. An existing guest is
+// not planned for replacement just in case: it is kept, and the apply fails if the value turns out
+// to differ.
 func (d *Draft) Undecided(config attr.Value) bool {
 	return d.State.Exists() && config.IsUnknown()
 }

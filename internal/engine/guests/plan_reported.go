@@ -15,8 +15,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// PlanReported looks what the guest has, and makes known after apply what the changes may
-// change of that.
+// PlanReported loads the guest's actual settings, and marks the computed attributes that the
+// changes may affect as unknown.
 func (d *Draft) PlanReported(ctx context.Context) {
 	d.Look(ctx)
 	if d.Unfinished() || d.Rebuilds {
@@ -41,8 +41,8 @@ func (d *Draft) PlanReported(ctx context.Context) {
 	d.planAddresses()
 }
 
-// PlanApplied makes known after apply what the next run has to know of this one, where
-// the configuration names others than before, or may do so once it is all known.
+// PlanApplied marks the record of applied settings as unknown if the set of configured paths
+// changes, or may change once all values are known.
 func (d *Draft) PlanApplied(ctx context.Context) {
 	if d.Plan.Equal(d.State) {
 		return
@@ -54,7 +54,7 @@ func (d *Draft) PlanApplied(ctx context.Context) {
 	}
 }
 
-// readdressed reports whether a network device may get other addresses.
+// readdressed reports whether a network device's addresses may change.
 func (d *Draft) readdressed(slot string) bool {
 	return !slices.EqualFunc(d.Kind.AddressSources(d.Plan, slot), d.Kind.AddressSources(d.State, slot), settings.IsSame)
 }
@@ -62,9 +62,9 @@ func (d *Draft) readdressed(slot string) bool {
 // changesDevices reports whether a group changes what "devices" shows.
 func (d *Draft) changesDevices(g *settings.Group) bool { return g.InDevices && d.Differs(g.Name) }
 
-// planDevices makes those devices known after apply that the changes are about. Only
-// where devices go, or it cannot be told which they are, all are: the CLI shows that as
-// if every device went.
+// planDevices marks the changed devices as unknown. It marks the whole map only if devices are
+// removed or the affected slots cannot be determined, because the CLI displays that as if every
+// device were removed.
 func (d *Draft) planDevices() {
 	held := settings.Entries(d.State.Values["devices"])
 	var changed []string
@@ -106,7 +106,7 @@ func (d *Draft) planDevices() {
 	d.forgetDevices(changed...)
 }
 
-// CloudInitDrive is the slot of the drive that PVE fills for cloud-init, "" for none.
+// CloudInitDrive returns the slot of PVE's cloud-init drive, or "".
 func CloudInitDrive(devices map[string]attr.Value) string {
 	for slot, device := range devices {
 		if drive, err := codec.ParseDisk(settings.TextOf(device)); err == nil && drive.IsCloudInit() {
@@ -116,7 +116,7 @@ func CloudInitDrive(devices map[string]attr.Value) string {
 	return ""
 }
 
-// forgetDevices makes devices known after apply.
+// forgetDevices marks devices as unknown.
 func (d *Draft) forgetDevices(slots ...string) {
 	planned := d.Plan.Values["devices"]
 	if !settings.IsKnown(planned) {
@@ -130,11 +130,11 @@ func (d *Draft) forgetDevices(slots ...string) {
 	d.Plan.Values["devices"] = types.MapValueMust(types.StringType, devices)
 }
 
-// nicsChange reports whether a network device comes or goes.
+// nicsChange reports whether a network device is added or removed.
 func (d *Draft) nicsChange() bool {
 	real := settings.Entries(d.State.Values["addresses"])
 	if real == nil {
-		return d.Differs("network") // The state is of an earlier release.
+		return d.Differs("network") // The state is from an earlier release.
 	}
 	for slot := range settings.Entries(d.Plan.Values["network"]) {
 		if _, exists := real[slot]; !exists {
@@ -144,7 +144,7 @@ func (d *Draft) nicsChange() bool {
 	return d.Plan.Values["network"].IsUnknown() || len(Removed("network", d.Applied, d.Config)) > 0
 }
 
-// newMAC is the address that a network device gets, null where it keeps its own.
+// newMAC returns the new MAC address of a network device, or null if it does not change.
 func (d *Draft) newMAC(slot string) attr.Value {
 	mac := settings.Fields(settings.Entries(d.Plan.Values["network"])[slot])["mac_address"]
 	if settings.IsNull(mac) || strings.EqualFold(settings.TextOf(mac), MACs(d.State)[slot]) {
@@ -153,28 +153,29 @@ func (d *Draft) newMAC(slot string) attr.Value {
 	return mac
 }
 
-// MACsChange reports whether a network device comes, goes or gets another
-// address.
+// MACsChange reports whether a network device is added or removed, or its MAC address changes.
 func (d *Draft) MACsChange() bool {
 	return d.nicsChange() || slices.ContainsFunc(slices.Collect(maps.Keys(settings.Entries(d.Plan.Values["network"]))), func(slot string) bool {
 		return !d.newMAC(slot).IsNull()
 	})
 }
 
-// powers reports whether the update changes the guest's power: when the
-// configured one changes, and with enforce_power when the real one is another.
+// powers reports whether the update changes the guest's power state: when the configured value
+// changes or, with enforce_power, when the actual state differs from it.
 func powers(plan, state settings.Document) bool {
 	power := plan.Values["power"]
 	enforced := settings.IsTrue(plan.Values["enforce_power"]) && !power.Equal(state.Values["status"])
 	return settings.IsKnown(power) && (!power.Equal(state.Values["power"]) || enforced)
 }
 
-// powers is the same of a plan, whose power may not be known yet, or be HA's doing.
+// powers reports whether the plan may change the power state, including through an unknown value or
+// HA.
 func (d *Draft) powers() bool {
 	return d.Plan.Values["power"].IsUnknown() || powers(d.Plan, d.State) || d.haActs()
 }
 
-// PlanRestart says that the update may restart the guest, or what waits for its next start.
+// PlanRestart warns that the update may reboot the guest, or else about changes that will stay
+// pending.
 func (d *Draft) PlanRestart() {
 	if d.Unfinished() || d.Rebuilds {
 		return
@@ -192,8 +193,8 @@ func (d *Draft) PlanRestart() {
 		fmt.Sprintf("The %[1]s is running, and reboot is %[2]q: it is restarted if Proxmox VE cannot apply the change to the running %[1]s (%[3]s).", d.Kind, rebootAuto, why))
 }
 
-// planWaiting tells what a guest that goes on running does not take over: the next
-// plan would be empty, as if it had.
+// planWaiting warns about changes that stay pending on a running guest. The next plan will be
+// empty, as if they were in effect.
 func (d *Draft) planWaiting() {
 	if d.State.Text("status") != PowerRunning || d.Plan.Text("power") == PowerStopped {
 		return
@@ -212,10 +213,10 @@ func (d *Draft) planWaiting() {
 	d.Kind.warnWaiting(d.Diags, d.State.Integer("vmid"), waiting)
 }
 
-// warnWaiting tells what waits for a guest's next start. Terraform shows one of many
-// warnings with the same summary.
+// warnWaiting warns about changes that are pending until the guest's next start. Terraform shows
+// only one of several warnings with the same summary.
 func (k *Kind) warnWaiting(diags *diag.Diagnostics, vmid int, waiting []string) {
-	// What it boots from matters at its next start alone.
+	// The boot order only matters at the next start anyway.
 	waiting = slices.DeleteFunc(slices.Clone(waiting), func(name string) bool { return name == "boot" || name == "boot_order" })
 	if len(waiting) == 0 {
 		return
@@ -225,8 +226,8 @@ func (k *Kind) warnWaiting(diags *diag.Diagnostics, vmid int, waiting []string) 
 			k.title(), vmid, strings.Join(waiting, ", "), rebootAuto))
 }
 
-// planAddresses makes the addresses known after apply of the network devices that may
-// get others: all of them where the guest starts anew.
+// planAddresses marks the addresses that may change as unknown: those of all network devices if the
+// power state changes.
 func (d *Draft) planAddresses() {
 	if d.nicsChange() {
 		d.Plan.SetUnknown(addressesUnknown...)

@@ -13,7 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// PrivateState is the private state of a response to a refresh.
+// PrivateState is the private state of a read response.
 type PrivateState interface {
 	tfbase.PrivateReader
 	tfbase.PrivateWriter
@@ -21,24 +21,24 @@ type PrivateState interface {
 
 // Keys of private state.
 const (
-	// privateTask holds the task that makes the guest, while it may still run.
+	// privateTask stores the creation task while it may still be running.
 	privateTask = "task"
 	// privateImported marks a guest that was imported and not changed since.
 	privateImported = "imported"
-	// privateAdopting holds the uid for a guest without a marker, from its import
-	// until the marker is written.
+	// privateAdopting stores the uid assigned to an unmarked guest, from its import until the
+	// marker is written.
 	privateAdopting = "adopting"
-	// privateOwnership holds how the guest stood at the last refresh.
+	// privateOwnership stores the guest's ownership state at the last refresh.
 	privateOwnership = "standing"
-	// privateBirth holds what tells the guest apart when its marker is gone.
+	// privateBirth stores the fallback identity, which identifies the guest if its marker is lost.
 	privateBirth = "birth"
-	// privateApplied and privateDisks hold what the first builds noted there of their
-	// last run, and the state of today holds itself.
+	// privateApplied and privateDisks are the legacy location of the applied settings and known
+	// volumes, which are now in the state.
 	privateApplied = "applied"
 	privateDisks   = "disks"
 )
 
-// appliedIn is [settings.AppliedIn], also for a state that has no such attribute yet.
+// appliedIn is like [settings.AppliedIn], but falls back to private state if the attribute is null.
 func appliedIn(ctx context.Context, state settings.Document, from tfbase.PrivateReader, diags *diag.Diagnostics) (settings.Applied, []string) {
 	if !settings.IsNull(state.Values[settings.AppliedName]) {
 		return settings.AppliedIn(state)
@@ -52,15 +52,15 @@ func appliedIn(ctx context.Context, state settings.Document, from tfbase.Private
 	return applied, volumes
 }
 
-// birth is what tells a guest apart: of a VM what PVE gave it when it was made and
-// never changes, of a container the addresses of its network interfaces.
+// birth is a guest's fallback identity: for a VM, values that PVE assigns at creation and never
+// changes; for a container, its MAC addresses.
 type birth struct {
 	SMBIOSUUID string `json:"smbios_uuid,omitempty"`
 	CTime      int64  `json:"ctime,omitempty"`
 	MACs       string `json:"macs,omitempty"`
 }
 
-// SaveBirth keeps what tells the guest of a configuration apart when its marker is gone.
+// SaveBirth saves the fallback identity of the guest that config belongs to.
 func SaveBirth(ctx context.Context, to tfbase.PrivateWriter, config *guestconfig.Config, diags *diag.Diagnostics) {
 	saveBirth(ctx, to, proxmox.Guest{SMBIOSUUID: config.SMBIOSUUID(), CTime: config.CTime(), MACs: config.MACs()}, diags)
 }
@@ -72,7 +72,7 @@ func saveBirth(ctx context.Context, to tfbase.PrivateWriter, guest proxmox.Guest
 	}
 }
 
-// loadTask is the task that makes the guest; zero when none is known.
+// loadTask returns the creation task, or zero if none is known.
 func loadTask(ctx context.Context, from tfbase.PrivateReader, diags *diag.Diagnostics) codec.UPID {
 	text, ok := tfbase.GetPrivate[string](ctx, from, privateTask, diags)
 	if !ok {
@@ -83,7 +83,7 @@ func loadTask(ctx context.Context, from tfbase.PrivateReader, diags *diag.Diagno
 	return upid
 }
 
-// GuestOf is what state knows of the guest.
+// GuestOf returns the guest as recorded in state and private state.
 func (k *Kind) GuestOf(ctx context.Context, state settings.Document, private tfbase.PrivateReader, diags *diag.Diagnostics) proxmox.Guest {
 	born, _ := tfbase.GetPrivate[birth](ctx, private, privateBirth, diags)
 	uid := state.Text("uid")

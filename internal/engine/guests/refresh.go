@@ -19,24 +19,24 @@ import (
 type Refresh struct {
 	Client *proxmox.Client
 	Diags  *diag.Diagnostics
-	// State is what was known of the guest, Look what was found of it.
+	// State is the prior state. Look is the result of inspecting the guest.
 	State   settings.Document
 	Guest   proxmox.Guest
 	Look    proxmox.Look
 	Private PrivateState
-	// Importing is set where an imported guest is read for the first time.
+	// Importing is set for the first read of an imported guest.
 	Importing bool
-	// Inherited is set where settings that are not configured are reported too.
+	// Inherited is set if settings that are not configured are reported too.
 	Inherited bool
 
 	kind *Kind
 	resp *resource.ReadResponse
-	// unread are settings that could not be read.
+	// unread is the error for settings that could not be read.
 	unread error
 }
 
-// BeginRead looks for the guest, within the resource's timeout: call cancel when the read
-// has ended. The refresh is nil after an error, and where the state stays as it is.
+// BeginRead inspects the guest within the resource's read timeout. The caller must call the cancel
+// function when done. The Refresh is nil on error, and if the state is to stay unchanged.
 func (r *Resource) BeginRead(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) (context.Context, *Refresh, context.CancelFunc) {
 	diags := &resp.Diagnostics
 	state := settings.Load(ctx, req.State, diags)
@@ -60,9 +60,8 @@ func (r *Resource) BeginRead(ctx context.Context, req resource.ReadRequest, resp
 	return ctx, f, cancel
 }
 
-// lookFor looks for the guest of a state. It returns nil where the state stays as it is:
-// the guest is being made, cannot be reached, or is not to be touched, which a warning
-// then says.
+// lookFor inspects the guest of a state. It returns nil if the state is to be kept: the guest is
+// still being created or, with a warning, is unreachable or has lost its marker.
 func lookFor(ctx context.Context, client *proxmox.Client, k *Kind, state settings.Document, resp *resource.ReadResponse) *Refresh {
 	diags := &resp.Diagnostics
 	guest := k.GuestOf(ctx, state, resp.Private, diags)
@@ -96,7 +95,7 @@ func lookFor(ctx context.Context, client *proxmox.Client, k *Kind, state setting
 		state.Save(ctx, &resp.State.Raw, diags)
 		diags.AddWarning(who+" has lost its marker", problem.Error())
 	case proxmox.Stub:
-		// It is being made: what is planned stays in the state until then.
+		// It is still being created, so the state keeps the planned values.
 	case proxmox.Unreachable:
 		diags.AddWarning(who+" cannot be reached", problem.Error()+"\n\nIts last known state is kept.")
 	default:
@@ -105,22 +104,22 @@ func lookFor(ctx context.Context, client *proxmox.Client, k *Kind, state setting
 	return nil
 }
 
-// Gone reports whether the guest is gone, or another one has its id.
+// Gone reports whether the guest was deleted, or another guest has its VMID.
 func (f *Refresh) Gone() bool {
 	return f.Look.Ownership == proxmox.Gone || f.Look.Ownership == proxmox.Stranger
 }
 
-// Lost says what became of a guest that is gone.
+// Lost describes what happened to a guest that is gone.
 func (f *Refresh) Lost() string { return f.Look.Err(f.Guest).Error() }
 
-// beingMade reports whether PVE still copies or unpacks volumes: until it is done
-// the configuration lacks some, so that what is planned stays in the state.
+// beingMade reports whether PVE is still copying or unpacking volumes. Until it finishes, the
+// configuration lacks some of them, so the state keeps the planned values.
 func (f *Refresh) beingMade() bool {
 	lock := f.Look.Config.Lock()
 	return !f.Importing && (lock == "clone" || lock == "create")
 }
 
-// Read is the state with all that guests of either kind have.
+// Read returns the refreshed state for the attributes that VMs and containers share.
 func (f *Refresh) Read(ctx context.Context) settings.Document {
 	state, config := f.State.Clone(), f.Look.Config
 	r := &settings.Reader{Values: Wanted(config), Purpose: settings.Refreshing}
@@ -149,7 +148,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	if f.Importing {
 		state.Values["power"] = types.StringValue(status)
 		adopting, _ := settings.AppliedIn(state)
-		state.Values[settings.AppliedName] = adopting.Value(f.kind.Attached(config.Current)) // It was handed over with them.
+		state.Values[settings.AppliedName] = adopting.Value(f.kind.Attached(config.Current)) // These volumes were imported with the guest.
 	}
 	addresses := f.kind.Addresses(ctx, f.Client, config, state, status != PowerStopped && f.Look.Status.Running())
 	f.kind.reportAddresses(state, config, addresses, f.State.Values["addresses"], false)
@@ -168,15 +167,15 @@ func (f *Refresh) readMarker(ctx context.Context, state settings.Document) {
 	marked := f.Look.Ownership != proxmox.Damaged
 	state.Values["marked"] = types.BoolValue(marked)
 	if marked && settings.IsNull(state.Values["uid"]) {
-		// The adoption was killed right after it had written the marker.
+		// The adopting run was killed right after writing the marker.
 		state.Values["uid"] = types.StringValue(f.Guest.UID)
 		tfbase.DropPrivate(ctx, f.Private, privateAdopting, f.Diags)
 		SaveIdentity(ctx, f.resp.Identity, state, f.Diags)
 	}
 }
 
-// power is the guest's own, whatever a backup does to it. Whether it is paused only a call of its
-// own tells, which is spent where that was asked for.
+// power returns the guest's own power state, ignoring the effect of a running backup. Detecting a
+// pause takes an extra API call, which is made only if power is "paused".
 func (f *Refresh) power(ctx context.Context) string {
 	last := f.State.Text("status")
 	if last != "" && last != PowerStopped {
@@ -195,8 +194,8 @@ func (f *Refresh) power(ctx context.Context) string {
 	return PowerPaused
 }
 
-// findPool finds the pool that an imported guest is in, or one whose pool is in the
-// state. PVE names a pool only to who may see it.
+// findPool reads the guest's pool on import, or if the state has one. PVE reports the pool only to
+// callers that may see it.
 func (f *Refresh) findPool(ctx context.Context, state settings.Document) {
 	held := state.Text("pool")
 	if held == "" && !f.Importing && !f.Inherited {

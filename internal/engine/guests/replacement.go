@@ -10,19 +10,20 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// privatePlanned holds the guest's id from the first plan of a replacement, which has the
-// state, to the second, which has only the private state of the first.
+// privatePlanned passes the guest's VMID from the first plan of a replacement, which has the state,
+// to the second, which has only the first one's private state.
 const privatePlanned = "planned"
 
-// managed is what a later plan of this run needs of a guest's state.
+// managed returns what later plans of this run need from a guest's state.
 func (k *Kind) managed(state settings.Document) tfbase.ManagedGuest {
 	return tfbase.ManagedGuest{
 		Kind: k.Kind, VMID: state.Integer("vmid"), Node: state.Text("node"), Name: state.Text(k.NameAttribute), Purge: onDestroy(state, "purge"),
 	}
 }
 
-// trackReplacement finds out whether a plan replaces a guest, so that its dependants restore
-// themselves, and warns of what goes with it where [Resource.planDestroy] has not.
+// trackReplacement detects whether a plan replaces a guest, so that its dependents can restore
+// themselves. It warns about what is deleted with the guest, unless [Resource.planDestroy] already
+// has.
 func (r *Resource) trackReplacement(ctx context.Context, d *Draft, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if d.Client == nil {
 		return
@@ -45,15 +46,16 @@ func (r *Resource) trackReplacement(ctx context.Context, d *Draft, req resource.
 		return
 	}
 	if vmid != 0 {
-		if _, taken, _ := d.Client.View.Guest(ctx, vmid); taken { // An error is reported with the check of the id.
+		if _, taken, _ := d.Client.View.Guest(ctx, vmid); taken { // The VMID check reports any error.
 			r.Data.NoteReplaced(vmid)
 		}
 	}
 	r.warnTainted(ctx, d, vmid)
 }
 
-// warnTainted warns of what goes with a tainted guest. The CLI refreshes it, and then plans a
-// new one without a word of it: they have the same id or, where none is configured, the same name.
+// warnTainted warns about what is deleted with a tainted guest. The CLI refreshes it, and then
+// plans a new guest with no reference to it, so the two are matched by VMID or, if none is
+// configured, by name.
 func (r *Resource) warnTainted(ctx context.Context, d *Draft, vmid int) {
 	name := d.Config.Text(r.Kind.NameAttribute)
 	for _, guest := range r.Data.Replacements.Unplanned() {
@@ -68,8 +70,8 @@ func (r *Resource) warnTainted(ctx context.Context, d *Draft, vmid int) {
 	}
 }
 
-// warnDestroyed warns of what goes with a guest that is destroyed, or replaced for a change of
-// its configuration.
+// warnDestroyed warns about what is deleted with a guest that is destroyed, or replaced because of
+// a configuration change.
 func (r *Resource) warnDestroyed(ctx context.Context, state settings.Document, req resource.ModifyPlanRequest, diags *diag.Diagnostics) {
 	guest, config := r.Kind.managed(state), settings.Load(ctx, req.Config, diags)
 	r.Data.Replacements.Take(guest.VMID)

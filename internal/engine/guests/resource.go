@@ -14,20 +14,20 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// Resource is a resource of guests of one kind, but for its schema.
+// Resource implements the shared parts of a guest resource. The kind adds the schema.
 type Resource struct {
 	tfbase.ResourceBase
 	Kind *Kind
 }
 
-// NewResource returns the resource of that name, for guests that can be adopted.
+// NewResource returns the named resource, for guests that can be adopted.
 func NewResource(name string, k *Kind) Resource {
 	// An adopted guest has no uid until the apply that writes its marker.
 	return Resource{tfbase.ResourceBase{Name: name, MutableIdentity: true}, k}
 }
 
-// IdentitySchema describes what identifies the guest: never its node or its
-// cluster, which may change.
+// IdentitySchema returns the guest's identity. It excludes the node and the cluster, which may
+// change.
 func (r *Resource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
 	resp.IdentitySchema = identityschema.Schema{Attributes: map[string]identityschema.Attribute{
 		"vmid": identityschema.Int64Attribute{RequiredForImport: true, Description: "The guest's VMID."},
@@ -42,10 +42,10 @@ func (r *Resource) defaults() tfbase.Defaults {
 	return r.Data.Defaults
 }
 
-// Stopping is how the guest is to be stopped.
+// Stopping returns the guest's shutdown timeout, and whether to force a stop after it.
 func Stopping(d settings.Document) (timeout time.Duration, force bool) {
 	attributes := settings.Fields(d.Values["stop"])
-	// The validator has read it before; an import's default is fine too.
+	// The value is already validated. It is missing after an import, where the default is fine.
 	timeout, err := time.ParseDuration(settings.TextOf(attributes["shutdown_timeout"]))
 	if err != nil {
 		timeout = time.Minute

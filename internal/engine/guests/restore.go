@@ -20,10 +20,11 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// restoreFrom is the attribute that names the backup which a guest is made from.
+// restoreFrom is the attribute that names the backup to restore a guest from.
 const restoreFrom = "restore_from"
 
-// RestoreFrom is the attribute of that name; instead is what it takes the place of.
+// RestoreFrom returns the restore_from attribute. instead names the attributes that it takes
+// precedence over.
 func RestoreFrom(kind guestconfig.Kind, instead string) schema.Attribute {
 	return schema.StringAttribute{
 		Optional: true, Computed: true,
@@ -37,11 +38,11 @@ func RestoreFrom(kind guestconfig.Kind, instead string) schema.Attribute {
 	}
 }
 
-// IsRestored reports whether a guest was, or is to be, made from a backup.
+// IsRestored reports whether a guest was or will be restored from a backup.
 func IsRestored(d settings.Document) bool { return !settings.IsNull(d.Values[restoreFrom]) }
 
-// PlanRestore plans the backup that the guest is made from, which matters only then. known
-// is whether the state says what it was made from, as it does unless it was imported.
+// PlanRestore plans restore_from, which only matters at creation. known reports whether the state
+// records the guest's source, which it does unless the guest was imported.
 func (d *Draft) PlanRestore(known bool) {
 	config, here := d.Config.Values[restoreFrom], settings.At(restoreFrom)
 	switch {
@@ -65,9 +66,9 @@ func (d *Draft) PlanRestore(known bool) {
 	}
 }
 
-// CheckBackup checks the backup that a new guest is made from, and reads what the guest in
-// it has. storage is for the volumes, "" for where those of the backup were. It returns nil
-// after an error, and while the backup is not known.
+// CheckBackup checks the backup that a new guest is restored from, and returns the guest
+// configuration in it. storage is the target for the volumes; "" means their original storages. It
+// returns nil on error, and while the backup is unknown.
 func (c *Checker) CheckBackup(ctx context.Context, storage string) *guestconfig.Config {
 	d, here := c.draft, settings.At(restoreFrom)
 	if !c.CheckNodeOfNew(ctx) || !settings.IsKnown(d.Config.Values[restoreFrom]) {
@@ -100,7 +101,7 @@ func (c *Checker) CheckBackup(ctx context.Context, storage string) *guestconfig.
 	return backup
 }
 
-// checkOrigins checks that the storages of the guest in a backup are there still.
+// checkOrigins checks that the original storages of the backed-up guest still exist.
 func (c *Checker) checkOrigins(ctx context.Context, backup *guestconfig.Config) {
 	storages, err := c.Client.View.Storages(ctx, c.Node)
 	if err != nil {
@@ -117,7 +118,7 @@ func (c *Checker) checkOrigins(ctx context.Context, backup *guestconfig.Config) 
 	}
 }
 
-// WarnLacking warns of volumes that are configured and not in the backup.
+// WarnLacking warns about configured volumes that are missing from the backup.
 func (c *Checker) WarnLacking(slots []string) {
 	if len(slots) > 0 {
 		c.draft.Diags.AddAttributeWarning(settings.At(restoreFrom), "The backup has no data for "+strings.Join(slots, ", "),
@@ -125,7 +126,7 @@ func (c *Checker) WarnLacking(slots []string) {
 	}
 }
 
-// useOfBackup is what making a guest from a backup takes.
+// useOfBackup returns the capability that restoring the backup requires.
 func (c *Checker) useOfBackup(volid string) tfbase.Use {
 	kind := c.draft.Kind
 	storage, _, _ := codec.SplitVolID(volid)
@@ -135,9 +136,9 @@ func (c *Checker) useOfBackup(volid string) tfbase.Use {
 	}
 }
 
-// Restore makes the guest from its backup. A description that is not configured is the
-// backup's, without the marker of the guest that was backed up. storage is for the
-// volumes, "" for where those of the backup were.
+// Restore creates the guest from its backup. If no description is configured, it uses the backup's,
+// without the original guest's marker. storage is the target for the volumes; "" means their
+// original storages.
 func (a *Apply) Restore(ctx context.Context, storage string) error {
 	node, volid := a.Plan.Text("node"), a.Plan.Text(restoreFrom)
 	backup, err := a.Client.Storage.BackupConfig(ctx, node, volid)
@@ -149,7 +150,7 @@ func (a *Apply) Restore(ctx context.Context, storage string) error {
 		description = codec.SplitDescription(backup.Description())
 	}
 	if a.Kind.Kind == guestconfig.KindContainer {
-		// PVE's default is "local", wherever the container was.
+		// PVE defaults to "local", regardless of the container's original storage.
 		storage = cmp.Or(storage, codec.ParseMount(backup.Get("rootfs")).Storage())
 	}
 	return a.Take(lifecycle.Restore(ctx, a.Client, lifecycle.RestoreSpec{

@@ -18,18 +18,18 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// The powers of a guest.
+// Power states of a guest.
 const (
 	PowerRunning = string(lifecycle.PowerRunning)
 	PowerStopped = string(lifecycle.PowerStopped)
 	PowerPaused  = string(lifecycle.PowerPaused)
 )
 
-// StatusGone is the status of a guest that somebody else destroyed and that left
-// something which goes with its resource.
+// StatusGone is the status of a guest that was destroyed outside Terraform but left something
+// behind that its resource must clean up.
 const StatusGone = "gone"
 
-// Words of the settings that all guests have.
+// Values of the settings that all guests have.
 const (
 	rebootNever    = "never"
 	rebootAuto     = "auto"
@@ -39,15 +39,15 @@ const (
 	removalDestroy = "destroy"
 )
 
-// Words are what the attributes that all guests have say of a kind.
+// Words contains the kind-specific phrases for the descriptions of shared attributes.
 type Words struct {
 	// Kind is "VM" or "container".
 	Kind string
-	// Made says how a guest is made, in participles.
+	// Made lists the provisioning steps, as participles.
 	Made string
-	// MadeOn is where one is made that configures no node.
+	// MadeOn describes the default node.
 	MadeOn string
-	// Moves says how one gets to another node.
+	// Moves describes how the guest migrates.
 	Moves string
 }
 
@@ -57,8 +57,8 @@ func Recreates(noun string) string {
 	return "Changing this destroys and recreates the " + noun + "."
 }
 
-// Attributes are those of all guests that are no settings of theirs: where a guest
-// is, and what is found out about it.
+// Attributes returns the shared attributes that are not in a kind's table: the guest's location, HA
+// and replication, and computed values.
 func Attributes(w Words) map[string]schema.Attribute {
 	attributes := around.Attributes()
 	maps.Copy(attributes, map[string]schema.Attribute{
@@ -106,18 +106,18 @@ func Attributes(w Words) map[string]schema.Attribute {
 	return attributes
 }
 
-// Description is the setting of that name.
+// Description returns the description setting.
 func Description(kind string) settings.Setting {
 	return settings.Setting{
 		Name: "description", Key: "description", Place: settings.Whole{}, Live: settings.AtOnce,
-		// PVE cuts what is blank at its end.
+		// PVE trims trailing whitespace.
 		Form: settings.Text{Fold: func(text string) string { return strings.TrimRight(text, " \t\r\n") }},
 		Doc: fmt.Sprintf("The %s's notes, in Markdown. The provider adds its marker line (`terraform-proxmox-uid=…`), "+
 			"which is not shown here but counts towards PVE's limit of 8,192 characters.", kind),
 	}
 }
 
-// Tags is the setting of that name.
+// Tags returns the tags setting.
 func Tags(kind string) settings.Setting {
 	return settings.Setting{
 		Name: "tags", Key: "tags", Place: settings.Whole{}, Live: settings.AtOnce,
@@ -129,7 +129,7 @@ func Tags(kind string) settings.Setting {
 // VLAN is the form of a network device's VLAN.
 var VLAN = settings.Integer{Least: 1, Most: 4094, Instead: "For no VLAN, omit it or set it to null."}
 
-// OnBoot is the setting of that name.
+// OnBoot returns the on_boot setting.
 func OnBoot(kind string) settings.Setting {
 	return settings.Setting{
 		Name: "on_boot", Key: "onboot", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Live: settings.AtOnce,
@@ -137,7 +137,7 @@ func OnBoot(kind string) settings.Setting {
 	}
 }
 
-// Protection is the setting of that name; what is what cannot be destroyed.
+// Protection returns the protection setting. what names the things that it protects.
 func Protection(what string) settings.Setting {
 	return settings.Setting{
 		Name: "protection", Key: "protection", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Live: settings.AtOnce,
@@ -145,7 +145,7 @@ func Protection(what string) settings.Setting {
 	}
 }
 
-// HookScript is the setting of that name.
+// HookScript returns the hook_script setting.
 func HookScript(doc string) settings.Setting {
 	return settings.Setting{
 		Name: "hook_script", Key: "hookscript", Place: settings.Whole{}, Live: settings.AtOnce, Root: settings.Always,
@@ -157,19 +157,19 @@ func HookScript(doc string) settings.Setting {
 	}
 }
 
-// OnRemoval is the setting of that name.
+// OnRemoval returns the on_removal setting.
 func OnRemoval(doc string) settings.Setting {
 	return settings.Setting{
 		Name: "on_removal", Source: settings.Local, Absent: types.StringValue(removalDetach), Form: settings.Choice(removalDetach, removalDestroy), Doc: doc,
 	}
 }
 
-// DestroysOnRemoval reports whether the volume of a device goes with it.
+// DestroysOnRemoval reports whether removing a device destroys its volume.
 func DestroysOnRemoval(device attr.Value) bool {
 	return settings.TextOf(settings.Fields(device)["on_removal"]) == removalDestroy
 }
 
-// Reboot is the setting of that name.
+// Reboot returns the reboot setting.
 func Reboot(kind string) settings.Setting {
 	return settings.Setting{
 		Name: "reboot", Source: settings.Local, Absent: types.StringValue(rebootNever), Form: settings.Choice(rebootNever, rebootAuto),
@@ -178,7 +178,7 @@ func Reboot(kind string) settings.Setting {
 	}
 }
 
-// EnforcePower is the setting of that name.
+// EnforcePower returns the enforce_power setting.
 func EnforcePower(kind string) settings.Setting {
 	return settings.Setting{
 		Name: "enforce_power", Source: settings.Local, Absent: types.BoolValue(false), Form: settings.Boolean{},
@@ -187,8 +187,8 @@ func EnforcePower(kind string) settings.Setting {
 	}
 }
 
-// RestoreMarker is the setting of that name; birthmark is what the guest is known
-// by without a marker.
+// RestoreMarker returns the restore_marker setting. birthmark describes what identifies the guest
+// without a marker.
 func RestoreMarker(kind, birthmark string) settings.Setting {
 	return settings.Setting{
 		Name: "restore_marker", Source: settings.Local, Absent: types.BoolValue(false), Form: settings.Boolean{},
@@ -196,7 +196,7 @@ func RestoreMarker(kind, birthmark string) settings.Setting {
 	}
 }
 
-// StopGroup says how a guest is stopped; whose is what has to shut down.
+// StopGroup returns the stop settings. whose names what has to shut down.
 func StopGroup(kind, whose string) *settings.Group {
 	return &settings.Group{
 		Name: "stop", Doc: fmt.Sprintf("How the %s is stopped.", kind),
@@ -214,8 +214,8 @@ func StopGroup(kind, whose string) *settings.Group {
 	}
 }
 
-// OnDestroyGroup says what goes with a guest; when says at what occasions, unknown
-// what the disks are that nobody here knows of.
+// OnDestroyGroup returns the on_destroy settings. For the descriptions, when names the occasions on
+// which they apply, and unknown defines unknown disks.
 func OnDestroyGroup(kind, when, unknown string) *settings.Group {
 	return &settings.Group{
 		Name: "on_destroy",
@@ -238,8 +238,8 @@ func OnDestroyGroup(kind, when, unknown string) *settings.Group {
 	}
 }
 
-// StartupGroup says when a guest starts with its node; change tells users what a
-// change needs, and uses say it of the token.
+// StartupGroup returns the startup settings. change is the sentence that documents what a change
+// requires, and uses lists the capabilities.
 func StartupGroup(kind, change string, uses ...settings.Use) *settings.Group {
 	turn := func(name, property, doc string) settings.Setting {
 		return settings.Setting{

@@ -9,15 +9,15 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// Methods are the ways beside "static" in which an interface has its address.
+// Methods are the addressing methods of an interface other than "static".
 type Methods struct {
 	Names []string
-	// Doc names them, to follow "static".
+	// Doc lists them for the description, following "static".
 	Doc string
 }
 
-// AddressGroups are the addresses of an interface, in the property string that its
-// slot is kept in.
+// AddressGroups returns the ipv4 and ipv6 groups of an interface, which are stored in its slot's
+// property string.
 func AddressGroups(ipv4, ipv6 Methods) []*settings.Group {
 	return []*settings.Group{
 		addressGroup("ipv4", "IPv4", "10.0.0.11/24", "", validators.IPv4CIDR(), validators.IPv4(), ipv4),
@@ -47,9 +47,8 @@ func addressGroup(name, title, example, suffix string, address, gateway validato
 	}
 }
 
-// arrangeAddress keeps what an import has filled from contradicting what is configured:
-// a configured address is static, another configured method leaves no address and no
-// gateway.
+// arrangeAddress keeps imported values from contradicting the configuration: a configured address
+// implies the static method, and any other configured method clears the address and gateway.
 func arrangeAddress(config, planned, _ map[string]attr.Value) {
 	method := config["method"]
 	switch {

@@ -11,11 +11,11 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// tagsName is the attribute of a guest's tags, and PVE's key.
+// tagsName is both the attribute name and PVE's key for a guest's tags.
 const tagsName = "tags"
 
-// sameTags reports whether tags that differ in nothing but case are the same to the
-// cluster, which is asked only then.
+// sameTags reports whether a and b differ only in case and the cluster ignores case. It queries the
+// cluster only if they differ that way.
 func sameTags(ctx context.Context, client *proxmox.Client, a, b attr.Value) bool {
 	if client == nil || !settings.IsKnown(a) || !settings.IsKnown(b) || a.Equal(b) || !slices.Equal(inLowerCase(a), inLowerCase(b)) {
 		return false
@@ -24,7 +24,8 @@ func sameTags(ctx context.Context, client *proxmox.Client, a, b attr.Value) bool
 	return err == nil && !keepsCase
 }
 
-// inLowerCase are the texts of a set as PVE keeps tags on most clusters.
+// inLowerCase returns a set's strings lowercased, sorted and deduplicated, as most clusters store
+// tags.
 func inLowerCase(tags attr.Value) []string {
 	var lower []string
 	for _, tag := range settings.ItemsOf(tags) {

@@ -6,14 +6,13 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 )
 
-// SchemaVersion is the version of the form that the states of guests have, of
-// either kind. An attribute that is added leaves it alone: in an older state it is
-// null, which makes no difference. One that is renamed, or gets another type,
-// raises it and adds an upgrader from the version before; a kind to which nothing
-// happened then gets one that changes nothing.
+// SchemaVersion is the state version of both guest resources. Adding an attribute does not change
+// it: the attribute is null in an older state, which causes no diff. Renaming an attribute or
+// changing its type raises it and requires an upgrader from the previous version; an unaffected
+// kind then gets a no-op upgrader.
 const SchemaVersion = 0
 
-// UpgradeState are the upgraders from each earlier version to the present one.
+// UpgradeState returns the upgraders from each earlier version to the current one.
 func (r *Resource) UpgradeState(context.Context) map[int64]resource.StateUpgrader {
 	return map[int64]resource.StateUpgrader{} // Version 0 is the first.
 }

@@ -11,7 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// What an apply may wait for in a guest of either kind.
+// Values of wait_for that VMs and containers share.
 const (
 	WaitNone      = "none"
 	WaitAddresses = "addresses"
@@ -21,8 +21,8 @@ const (
 // times out.
 const onTimeoutWarn = "warn"
 
-// WaitFor is the setting of that name, which takes the words beside
-// [WaitAddresses]; doc says what they mean, and uses what asking needs.
+// WaitFor returns the wait_for setting. words are its values in addition to the shared ones, doc
+// describes them, and uses lists the capabilities that waiting requires.
 func WaitFor(kind, doc string, uses []settings.Use, words ...string) settings.Setting {
 	return settings.Setting{
 		Name: "wait_for", Source: settings.Local, Absent: types.StringValue(WaitNone), Uses: uses,
@@ -32,7 +32,7 @@ func WaitFor(kind, doc string, uses []settings.Use, words ...string) settings.Se
 	}
 }
 
-// OnWaitTimeout is the setting of that name.
+// OnWaitTimeout returns the on_wait_timeout setting.
 func OnWaitTimeout(kind string) settings.Setting {
 	return settings.Setting{
 		Name: "on_wait_timeout", Source: settings.Local, Absent: types.StringValue(onTimeoutWarn), Form: settings.Choice(onTimeoutWarn, OnTimeoutFail),
@@ -41,19 +41,19 @@ func OnWaitTimeout(kind string) settings.Setting {
 	}
 }
 
-// Waits reports whether a document asks to wait until the guest can tell of itself: one
-// that has just been started has no addresses yet.
+// Waits reports whether a document sets wait_for. Without a wait, a guest that was just started has
+// no addresses yet.
 func Waits(d settings.Document) bool {
 	what := d.Text("wait_for")
 	return what != "" && what != WaitNone
 }
 
-// waitPause is the time between two questions to a guest that is waited for.
+// waitPause is the polling interval while waiting for a guest.
 const waitPause = time.Second
 
-// Poll asks a guest until the answer is yes. One that does not answer yet is waited
-// for; a question that the token may not put, or the agent does not take, ends the
-// wait, not the guest.
+// Poll calls ask until it returns true, and keeps waiting while the guest or its agent is
+// unavailable. A permission error or a command that the agent rejects ends the wait with a
+// [WaitError], which keeps the guest.
 func (a *Apply) Poll(ctx context.Context, what string, ask func() (bool, error)) error {
 	for {
 		done, err := ask()
