@@ -11,8 +11,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// fast makes what the lab waits for so short that what is left is the provider's
-// own.
+// fast shortens the lab's delays so that the remaining time is the provider's.
 const fast = 1000
 
 // counted runs a command and returns the requests that it caused.
@@ -32,13 +31,13 @@ func TestAccFirewall_budget(t *testing.T) {
 	workspace := target.Workspace(t)
 	acctest.Must(t, workspace.Write(firewall(target, vmid, inForce+manyRules(number, -1, ""))))
 	count := counted(t, target, workspace, "apply", "-auto-approve")
-	// One for each rule, one for the options.
+	// One call for each rule, and one for the options.
 	if n := mutations(count.Requests); n != number+1 {
 		t.Errorf("making %d rules took %d mutating calls: %v", number, n, count.Requests)
 	}
 
-	// A security group is always in force: it makes no difference where all rules
-	// decide alike. One call makes the group.
+	// A security group is always active, but that costs nothing extra if all rules have the same
+	// action. One more call creates the group.
 	group := target.Workspace(t)
 	acctest.Must(t, group.Write(target.Provider()+`resource "proxmox_firewall" "group" {
   scope   = { security_group = "acc-many" }
@@ -74,7 +73,7 @@ func TestAccFirewall_budget(t *testing.T) {
 	}
 }
 
-// TestAccFirewall_tagged shares a list with rules that were made by hand.
+// TestAccFirewall_tagged shares a list with manually created rules.
 func TestAccFirewall_tagged(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -103,7 +102,7 @@ func TestAccFirewall_tagged(t *testing.T) {
 		acctest.EmptyPlan(t, workspace)
 	}
 
-	// Somebody moves his rule before ours: that is his.
+	// Moving an unmanaged rule before the managed ones is not drift.
 	byHand(t, target.Hand, "PUT", at+"/rules/2", map[string]any{"moveto": 0})
 	if changes, output, err := workspace.Plan(context.Background()); err != nil || changes {
 		t.Errorf("a foreign rule that moved makes a plan: %v\n%s", err, output)

@@ -9,8 +9,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 )
 
-// TestAccFirewall_comments writes comments, puts them back, imports and removes them. One
-// that is not configured stays.
+// TestAccFirewall_comments writes, restores, imports and removes comments. An unconfigured comment
+// is kept.
 func TestAccFirewall_comments(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)

@@ -18,9 +18,8 @@ var (
 	rulesAfter = []string{"in DROP +blocked", "in ACCEPT SSH +admins # administration", "in ACCEPT HTTPS # public", "| out DROP tcp 25 net0"}
 )
 
-// TestAccFirewall_killed kills the provider in the middle of a create and of an
-// update, at some of the calls; the next apply finishes what was begun. (Each
-// call is tried where the job is tested by itself.)
+// TestAccFirewall_killed kills the provider at some calls of a create and an update, and checks
+// that the next apply finishes the work. The job's unit tests cover every call.
 func TestAccFirewall_killed(t *testing.T) {
 	acctest.Long(t, "kills many providers")
 	target := acctest.New(t)
@@ -47,8 +46,8 @@ func TestAccFirewall_killed(t *testing.T) {
 	}
 }
 
-// TestAccFirewall_twoWriters applies two configurations to one firewall at once,
-// while somebody works on it by hand: both applies end, and the list is whole.
+// TestAccFirewall_twoWriters applies two configurations to one firewall concurrently, alongside
+// manual changes. Both applies must finish, and the list must be complete.
 func TestAccFirewall_twoWriters(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -74,7 +73,7 @@ func TestAccFirewall_twoWriters(t *testing.T) {
 		time.Sleep(50 * time.Millisecond)
 		byHand(t, target.Hand, http.MethodPost, at+"/rules", byhand.Params{"type": "out", "action": "DROP", "comment": "by hand"})
 		if i%2 == 0 {
-			// Whoever is faster wins: PVE refuses a stale digest.
+			// The first writer wins: PVE rejects a stale digest.
 			_ = target.Hand.Call(ctx, http.MethodDelete, at+"/rules/0", byhand.Params{"digest": "0000"}, nil)
 		}
 	}
@@ -100,8 +99,8 @@ func TestAccFirewall_twoWriters(t *testing.T) {
 	}
 }
 
-// TestAccFirewall_nodeAway reads a guest's firewall while its node is away: it is
-// the cluster's file. Nothing is planned, and nothing changed.
+// TestAccFirewall_nodeAway reads a guest's firewall while its node is offline, which works because
+// the file is cluster-wide. The plan is empty and nothing is changed.
 func TestAccFirewall_nodeAway(t *testing.T) {
 	t.Parallel()
 	target := acctest.OnlyLab(t, "a node has to be away")

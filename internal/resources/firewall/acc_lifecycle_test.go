@@ -41,7 +41,7 @@ func TestAccFirewall_lifecycle(t *testing.T) {
 	acctest.EachVersion(t, lifecycle)
 }
 
-// lifecycle goes once through everything that happens to a guest's firewall.
+// lifecycle runs a guest's firewall through its whole lifecycle.
 func lifecycle(t *testing.T, target *acctest.Target) {
 	t.Helper()
 	vmid := guest(t, target, filtered)

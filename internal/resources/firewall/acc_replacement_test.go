@@ -14,7 +14,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// The ways of replacing a guest.
+// Ways to replace a guest.
 const (
 	byAttribute = "attribute"
 	byFlag      = "flag"
@@ -23,17 +23,17 @@ const (
 	createFirst = "first"
 )
 
-// replacement is a guest with all that can hang on it, and how it is replaced.
+// replacement is a guest with every kind of dependent, and the way it is replaced.
 type replacement struct {
 	way, kind string
-	// vmid is 0 for an automatic id.
+	// vmid is 0 for an automatic VMID.
 	vmid int
 }
 
 func (r replacement) name() string    { return fmt.Sprintf("%s-%s-%d", r.kind, r.way, r.vmid) }
 func (r replacement) address() string { return "proxmox_" + r.kind + "." + r.name() }
 
-// config renders the guest and its dependants in a generation.
+// config renders one generation of the guest and its dependents.
 func (r replacement) config(generation int) string {
 	source := 0
 	if r.way == byAttribute || r.way == createFirst {
@@ -112,7 +112,7 @@ func newFleet(t *testing.T, guests ...replacement) *fleet {
 	t.Helper()
 	target := acctest.OnlyLab(t, "it takes ZFS", pvelab.Options{Speed: 1000})
 	byHand(t, target.Hand, http.MethodPost, "/access/groups", byhand.Params{"groupid": "ops"})
-	// Automatic ids are taken above the highest one in use, and so above the fixed ones.
+	// Automatic VMIDs are allocated above the highest one in use, and so above the fixed ones.
 	acctest.Must(t, target.Hand.CreateVM(t.Context(), "pve1", 20020, byhand.Params{"name": "unmanaged"}))
 	f := &fleet{target: target, workspace: target.Workspace(t), guests: guests}
 	f.write(t)
@@ -129,7 +129,7 @@ func (f *fleet) write(t *testing.T) {
 	acctest.Must(t, f.workspace.Write(config))
 }
 
-// identities are the values of an attribute of the guests, by name.
+// identities returns an attribute of each guest, by name.
 func (f *fleet) identities(t *testing.T, attribute string) map[string]string {
 	t.Helper()
 	found := map[string]string{}
@@ -187,7 +187,7 @@ func (f *fleet) replace(t *testing.T, savedPlan bool) {
 	acctest.EmptyPlan(t, f.workspace)
 }
 
-// wantDependants asks PVE for all that is configured around a guest.
+// wantDependants checks that all of a guest's dependents exist in PVE.
 func (f *fleet) wantDependants(t *testing.T, guest replacement, vmid string) {
 	t.Helper()
 	hand, path, sid := f.target.Hand, "/nodes/pve1/qemu/"+vmid, "vm:"+vmid
@@ -215,7 +215,7 @@ func (f *fleet) wantDependants(t *testing.T, guest replacement, vmid string) {
 	}
 }
 
-// lists reports whether a list of PVE has an entry with these values.
+// lists reports whether a list in PVE has an entry with these values.
 func lists(t *testing.T, hand *byhand.Hand, path string, want map[string]string) bool {
 	t.Helper()
 	var list []map[string]any
@@ -229,8 +229,8 @@ func lists(t *testing.T, hand *byhand.Hand, path string, want map[string]string)
 	})
 }
 
-// TestAccReplacement_dependants replaces VMs and containers, with fixed and automatic ids, in
-// every way. The short round has each way once.
+// TestAccReplacement_dependants replaces VMs and containers, with fixed and automatic VMIDs, in
+// every way. With -short, each way runs once.
 func TestAccReplacement_dependants(t *testing.T) {
 	t.Parallel()
 	guests := []replacement{{byAttribute, "vm", 20000}, {byFlag, "container", 20001}, {byTaint, "vm", 0}, {byTrigger, "vm", 20002}}
@@ -250,8 +250,8 @@ func TestAccReplacement_dependants(t *testing.T) {
 	}
 }
 
-// TestAccReplacement_automaticIDUsedAgain: at apply, the dependants' configuration turns out to
-// be what their state has.
+// TestAccReplacement_automaticIDUsedAgain covers a reused VMID: at apply, the dependents'
+// configuration turns out to equal their state.
 func TestAccReplacement_automaticIDUsedAgain(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, replacement{byFlag, "vm", 0})
@@ -261,7 +261,7 @@ func TestAccReplacement_automaticIDUsedAgain(t *testing.T) {
 		t.Errorf("the id was not used again: %v, then %v", before, after)
 	}
 
-	// A destruction names only what the configuration does not destroy itself.
+	// A destroy plan warns only about objects that the configuration does not destroy itself.
 	vmid := before[f.guests[0].name()]
 	byHand(t, f.target.Hand, http.MethodPut, "/access/acl", byhand.Params{"path": "/vms/" + vmid, "groups": "ops", "roles": "PVEAuditor"})
 	plan := acctest.Unwrap(acctest.MustRun(t, f.workspace, "plan", "-destroy"))
@@ -273,7 +273,8 @@ func TestAccReplacement_automaticIDUsedAgain(t *testing.T) {
 	}
 }
 
-// TestAccReplacement_fixedIDCreateBeforeDestroy cannot succeed, and fails with nothing destroyed.
+// TestAccReplacement_fixedIDCreateBeforeDestroy checks that this impossible replacement fails
+// without destroying anything.
 func TestAccReplacement_fixedIDCreateBeforeDestroy(t *testing.T) {
 	t.Parallel()
 	guest := replacement{createFirst, "vm", 20000}

@@ -22,7 +22,7 @@ resource "proxmox_firewall" "test" {
 `, scope, body)
 }
 
-// refused wants an apply to fail with a text, and nothing to change.
+// refused checks that an apply fails with the given texts and changes nothing.
 func refused(t *testing.T, target *acctest.Target, workspace *cli.Workspace, config string, want ...string) {
 	t.Helper()
 	acctest.Must(t, workspace.Write(config))
@@ -114,7 +114,7 @@ resource "proxmox_firewall" "guest" {
 	acctest.MustRun(t, workspace, "import", address, "security_group/acc-web")
 	acctest.EmptyPlan(t, workspace)
 
-	// Gone behind its back, it is made again.
+	// A group that was deleted outside Terraform is recreated.
 	for range 2 {
 		byHand(t, target.Hand, http.MethodDelete, "/cluster/firewall/groups/acc-web/0", nil)
 	}

@@ -17,7 +17,7 @@ func TestMain(m *testing.M) { acctest.Main(m) }
 
 const address = "proxmox_firewall.test"
 
-// guest makes a VM that carries the provider's marker, and returns its id.
+// guest creates a VM with the provider's marker and returns its VMID.
 func guest(t *testing.T, target *acctest.Target, net0 string) int {
 	t.Helper()
 	return guestAt(t, target, target.First, net0)
@@ -36,7 +36,7 @@ func guestAt(t *testing.T, target *acctest.Target, vmid int, net0 string) int {
 
 const filtered = "virtio,bridge=vmbr0,firewall=1"
 
-// place is the path of a guest's firewall.
+// place returns the API path of a guest's firewall.
 func place(target *acctest.Target, vmid int) string {
 	return fmt.Sprintf("/nodes/%s/qemu/%d/firewall", target.Node, vmid)
 }
@@ -68,7 +68,7 @@ func (r handRule) String() string {
 	return strings.Join(parts, " ")
 }
 
-// rulesOf reads the rules of a firewall by hand.
+// rulesOf reads the rules of a firewall directly from the API.
 func rulesOf(t *testing.T, hand *byhand.Hand, firewall string) []string {
 	t.Helper()
 	var list []handRule
@@ -118,7 +118,7 @@ func wantOptions(t *testing.T, hand *byhand.Hand, firewall string, want map[stri
 	}
 }
 
-// byHand makes a call that changes something.
+// byHand makes a mutating call directly to the API.
 func byHand(t *testing.T, hand *byhand.Hand, method, path string, params byhand.Params) {
 	t.Helper()
 	acctest.Must(t, hand.Call(context.Background(), method, path, params, nil))
@@ -134,7 +134,7 @@ resource "proxmox_firewall" "test" {
 `, vmid, body)
 }
 
-// mutations are the requests that change a firewall.
+// mutations counts the requests that change a firewall.
 func mutations(requests map[string]int) int {
 	n := 0
 	for call, times := range requests {
@@ -145,7 +145,7 @@ func mutations(requests map[string]int) int {
 	return n
 }
 
-// manyRules renders a list of rules; extra goes before the one of that number.
+// manyRules renders a list of rules, with extra inserted before the rule at index before.
 func manyRules(number, before int, extra string) string {
 	var b strings.Builder
 	b.WriteString("rules = [\n")

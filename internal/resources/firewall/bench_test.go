@@ -8,8 +8,8 @@ import (
 	"terraform-provider-proxmox/internal/provider"
 )
 
-// asked is what the CLI asks for a firewall in a plan that changes nothing, with half
-// more allocations than it takes for 200 rules.
+// asked lists the CLI's calls for a firewall in an empty plan. Each budget is 1.5 times the
+// allocations for 200 rules.
 var asked = map[string]protocol.Asked{
 	"validate": {Call: protocol.Round.Validate, Budget: 80_000},
 	"upgrade":  {Call: protocol.Round.Upgrade, Budget: 180_000},
@@ -17,13 +17,14 @@ var asked = map[string]protocol.Asked{
 	"plan":     {Call: protocol.Round.Plan, Budget: 220_000},
 }
 
-// TestAllocations bounds what a plan costs, which time on a busy machine does not tell.
+// TestAllocations limits the cost of a plan by allocations, since timings on a busy machine are
+// unreliable.
 func TestAllocations(t *testing.T) { long(t).CheckAllocations(t, asked) }
 
-// BenchmarkPlan measures the same.
+// BenchmarkPlan measures the same calls.
 func BenchmarkPlan(b *testing.B) { long(b).Benchmark(b, asked) }
 
-// long is the round of a firewall of 200 rules.
+// long returns the round of calls for a firewall with 200 rules.
 func long(t testing.TB) protocol.Round {
 	t.Helper()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", object{"vmid_range": object{"first": 20000, "last": 20099}})

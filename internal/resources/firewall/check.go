@@ -21,7 +21,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// check is a plan being checked.
+// check holds the inputs for checking a plan.
 type check struct {
 	client         *proxmox.Client
 	planned, state model
@@ -50,8 +50,7 @@ func (c *check) run(ctx context.Context, data *tfbase.ProviderData, creates bool
 	}
 }
 
-// macros refuses macros that the node does not know, and other spellings of
-// those that it does.
+// macros rejects macros that the node does not know, or knows in a different case.
 func (c *check) macros(ctx context.Context) {
 	for i, each := range c.planned.ruleModels() {
 		name := each.Macro.ValueString()
@@ -68,13 +67,13 @@ func (c *check) macros(ctx context.Context) {
 		}
 		text := fmt.Sprintf("Proxmox VE has no firewall macro %q.", name)
 		if at := slices.IndexFunc(known, func(k string) bool { return strings.EqualFold(k, name) }); at >= 0 {
-			text = fmt.Sprintf("The macro is written %q.", known[at])
+			text = fmt.Sprintf("Macro names are case-sensitive: use %q.", known[at])
 		}
 		c.diags.AddAttributeError(path.Root("rules").AtListIndex(i).AtName("macro"), "Unknown macro", text)
 	}
 }
 
-// inRange refuses guests outside the provider's range.
+// inRange rejects guests outside the provider's vmid_range.
 func (c *check) inRange(data *tfbase.ProviderData) {
 	if !c.scope.OfGuest() || !data.RequireVMIDRange(c.diags) || data.VMIDRange.Contains(c.scope.VMID) {
 		return
@@ -83,8 +82,7 @@ func (c *check) inRange(data *tfbase.ProviderData) {
 		fmt.Sprintf("Guest %d is not in %s, and the provider changes no guest outside that range.", c.scope.VMID, data.VMIDRange))
 }
 
-// guest looks at the network devices of a guest that exists, and remembers its
-// node for further questions.
+// guest checks the network devices of an existing guest, and records its node for later requests.
 func (c *check) guest(ctx context.Context) {
 	if !c.scope.OfGuest() {
 		return
@@ -108,14 +106,14 @@ func (c *check) guest(ctx context.Context) {
 	}
 }
 
-// capabilities are what each kind of firewall takes.
+// capabilities maps each kind of firewall to the capability that it requires.
 var capabilities = map[proxmox.FirewallKind]string{
 	proxmox.FirewallVM: "firewall", proxmox.FirewallContainer: "firewall", proxmox.FirewallNode: "firewall.node",
 	proxmox.FirewallCluster: "firewall.cluster", proxmox.FirewallGroup: "firewall.cluster",
 }
 
-// privileges refuses a plan that the token certainly may not carry out. A guest
-// that is not listed may be one that is yet to be made.
+// privileges rejects a plan for which the token definitely lacks privileges. A guest that is not
+// listed may not have been created yet.
 func (c *check) privileges(ctx context.Context) {
 	use := tfbase.Use{Capability: capabilities[c.scope.Kind], Action: "write the firewall of " + c.scope.String(), Scope: privileges.Scope{}}
 	switch {
@@ -127,7 +125,7 @@ func (c *check) privileges(ctx context.Context) {
 	use.Check(ctx, c.client, c.diags)
 }
 
-// takeover warns of rules that a new resource removes.
+// takeover warns about existing rules that a new resource will remove.
 func (c *check) takeover(ctx context.Context) {
 	if !c.want.managed || c.planned.marker() != "" || c.scope.OfGuest() && c.scope.Node == "" {
 		return
@@ -144,14 +142,14 @@ func (c *check) takeover(ctx context.Context) {
 		}
 	}
 	if foreign > 0 {
-		c.diags.AddAttributeWarning(path.Root("rules"), fmt.Sprintf("%d rules of %s are removed", foreign, c.scope),
-			"This resource manages the whole list of rules, and those are not in the configuration. To keep them, set ownership = \"tagged\", or import the firewall to see them.")
+		c.diags.AddAttributeWarning(path.Root("rules"), fmt.Sprintf("%d rules of %s will be removed", foreign, c.scope),
+			"This resource manages the whole list of rules, and these rules are not in the configuration. To keep them, set ownership = "+
+				"\"tagged\", or import the firewall to see them.")
 	}
 }
 
-// nodeLockout warns of a node's rules that may refuse the provider: they come
-// before the cluster's. Whether the node's firewall is in force is the cluster's
-// to say.
+// nodeLockout warns about node rules that may block the provider, since they are evaluated before
+// the cluster's rules. Whether the node's firewall is active depends on the cluster's.
 func (c *check) nodeLockout(ctx context.Context) {
 	if c.scope.Kind != proxmox.FirewallNode || !c.want.managed || c.planned.AcceptRisk.ValueBool() || !c.complete() {
 		return
@@ -171,9 +169,9 @@ func (c *check) nodeLockout(ctx context.Context) {
 	}
 }
 
-// lockout warns where the cluster's firewall is to be in force and is not seen to let
-// the provider, and SSH, in. Where this resource enables it, the apply refuses that: a plan
-// that fails would stop a destruction, too.
+// lockout warns if the cluster's firewall will be active and is not known to allow the provider's
+// API and SSH traffic. If this resource enables the firewall, the error is raised at apply, because
+// a failing plan would also block a destroy.
 func (c *check) lockout(ctx context.Context, run *plannedDefinitions, creates bool) {
 	isGroup := c.scope.Kind == proxmox.FirewallGroup
 	if !isGroup && c.scope.Kind != proxmox.FirewallCluster {
@@ -195,18 +193,18 @@ func (c *check) lockout(ctx context.Context, run *plannedDefinitions, creates bo
 	case err != nil && (enables || !apierrors.IsPermission(err)):
 		explain.AddWarning(c.diags, "check whether the cluster's firewall locks the provider out", err)
 	case why != "" && enables:
-		c.diags.AddAttributeWarning(path.Root("options").AtName("enabled"), lockedOut, "The apply will refuse it. "+why)
+		c.diags.AddAttributeWarning(path.Root("options").AtName("enabled"), lockedOut, "The apply will fail. "+why)
 	case why != "":
 		c.diags.AddWarning("This change of the cluster's firewall may lock the provider out",
-			fmt.Sprintf("The firewall is enabled, and after the change of %s %s. Keep the address in the rule, IP set or alias that lets it in, "+
-				"or open the other way in an earlier apply. If something else keeps the nodes reachable, set accept_lockout_risk = true.", c.scope, why))
+			fmt.Sprintf("The firewall is enabled, and after this change to %s, %s. Keep the address in the rule, IP set or alias that "+
+				"allows it, or apply the new rule that allows it first. If something else keeps the nodes reachable, set accept_lockout_risk = true.", c.scope, why))
 	}
 }
 
 const lockedOut = "The cluster's firewall would lock the provider out"
 
-// lockedOut tells why the cluster's firewall would lock the provider out, and what to
-// do; "" if it is seen not to, or the risk is accepted.
+// lockedOut returns the reason why the cluster's firewall would lock the provider out, with the
+// remedy. It returns "" if access is known to remain or the risk is accepted.
 func (c *check) lockedOut(ctx context.Context, planned definitions) (why string, err error) {
 	if c.scope.Kind != proxmox.FirewallCluster || c.want.options[keyEnable] != "1" || c.planned.AcceptRisk.ValueBool() {
 		return "", nil
@@ -219,13 +217,14 @@ func (c *check) lockedOut(ctx context.Context, planned definitions) (why string,
 	if err != nil || why == "" {
 		return "", err
 	}
-	return fmt.Sprintf("It is enabled on all nodes at once, and %s.\n\n"+
-		"Add a rule that accepts TCP ports 8006 and 22 from there, before any rule that blocks them, or add the address to the IP set `management`, which "+
-		"Proxmox VE lets in unless a rule blocks it. If another resource configures the rule, set, alias or security group, add it to depends_on. If something "+
-		"else keeps the nodes reachable, set accept_lockout_risk = true.", why), nil
+	return fmt.Sprintf("The firewall is enabled on all nodes at once, and %s.\n\nAdd a rule that accepts TCP ports 8006 and 22 from that "+
+		"address, before any rule that blocks them, or add the address to the IP set `management`, which Proxmox VE allows unless "+
+		"a rule blocks it. If another resource configures the rule, set, alias or security group, add it to depends_on. If "+
+		"something else keeps the nodes reachable, set accept_lockout_risk = true.", why), nil
 }
 
-// staysOpen refuses, before anything is changed, what would lock the provider out.
+// staysOpen reports whether the provider keeps its access, and adds an error if not. It runs before
+// anything is changed.
 func (j *job) staysOpen(ctx context.Context, planned, state model) bool {
 	c := check{client: j.client, planned: planned, state: state, scope: j.scope, want: j.want, diags: j.diags}
 	why, err := c.lockedOut(ctx, newDefinitions())
@@ -236,13 +235,13 @@ func (j *job) staysOpen(ctx context.Context, planned, state model) bool {
 	return err == nil && why == ""
 }
 
-// complete reports whether all is known that decides about the nodes.
+// complete reports whether all values that affect access to the nodes are known.
 func (c *check) complete() bool {
 	values := []attr.Value{c.planned.Rules, c.planned.IPSets, c.planned.Aliases, c.planned.Options}
 	return !slices.ContainsFunc(values, hasUnknown)
 }
 
-// hasUnknown reports whether a value, or any within it, is unknown.
+// hasUnknown reports whether a value is unknown or contains an unknown value.
 func hasUnknown(value attr.Value) bool {
 	switch value := value.(type) {
 	case types.List:

@@ -22,7 +22,7 @@ var enabledWithGroup = ofCluster(object{
 	"options": object{"enabled": true, "policy_in": "DROP"}, "rules": []any{object{"direction": "group", "action": "admin"}},
 })
 
-// planned is what the plan of a configuration says.
+// planned returns the diagnostics of a configuration's plan.
 func planned(t *testing.T, r *protocol.Resource, config object) protocol.Diagnostics {
 	t.Helper()
 	plan, said := r.Plan(t, config)
@@ -32,8 +32,8 @@ func planned(t *testing.T, r *protocol.Resource, config object) protocol.Diagnos
 	return said
 }
 
-// TestClusterLayout has a set, a group that uses it and a rule that uses the group, in three
-// resources. The provider runs on 127.0.0.1.
+// TestClusterLayout uses three resources: a set, a group that uses it, and a rule that uses the
+// group. The provider runs on 127.0.0.1.
 func TestClusterLayout(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -75,7 +75,8 @@ func TestClusterLayout(t *testing.T) {
 	}
 }
 
-// TestLockoutThroughGroup: a group and a set that do not let the provider in are no excuse.
+// TestLockoutThroughGroup checks that a group and a set that do not allow the provider fail the
+// lockout check.
 func TestLockoutThroughGroup(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -84,7 +85,8 @@ func TestLockoutThroughGroup(t *testing.T) {
 	wantRefused(t, lab, lab.Manage(t, "proxmox_firewall"), enabledWithGroup, "would lock the provider out")
 }
 
-// TestLockoutCountsForeignManagementSet: the set counts whoever has made it.
+// TestLockoutCountsForeignManagementSet checks that the management set counts no matter who created
+// it.
 func TestLockoutCountsForeignManagementSet(t *testing.T) {
 	t.Parallel()
 	for _, member := range []string{"127.0.0.0/8", "dc/admins"} {
@@ -96,7 +98,8 @@ func TestLockoutCountsForeignManagementSet(t *testing.T) {
 	}
 }
 
-// TestCycleNamesLayout: one resource cannot have both the set and the rule.
+// TestCycleNamesLayout checks that the error suggests two resources, since one cannot have both the
+// set and the rule.
 func TestCycleNamesLayout(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)

@@ -12,10 +12,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// subject is what a comment is on: an alias, a set, or a member of a set.
+// subject is what a comment is attached to: an alias, a set, or a member of a set.
 type subject struct{ alias, set, member string }
 
-// subjectOf reads a key of comments: "office", "+admins" or "+admins/10.0.9.0/24".
+// subjectOf parses a key of the comments attribute: "office", "+admins" or "+admins/10.0.9.0/24".
 func subjectOf(key string) subject {
 	name, isSet := strings.CutPrefix(key, "+")
 	if !isSet {
@@ -25,7 +25,7 @@ func subjectOf(key string) subject {
 	return subject{set: set, member: plainNetwork(strings.TrimPrefix(member, "!"))}
 }
 
-// holds reports whether the ruleset has the subject.
+// holds reports whether the ruleset contains the subject.
 func (r ruleset) holds(s subject) bool {
 	_, alias := r.aliases[s.alias]
 	_, set := r.sets[s.set]
@@ -33,7 +33,7 @@ func (r ruleset) holds(s subject) bool {
 	return alias || member || set && s.member == ""
 }
 
-// commentOn is the comment that PVE has, "" for none.
+// commentOn returns the subject's comment in PVE, or "" if it has none.
 func (c current) commentOn(s subject) string {
 	switch {
 	case s.alias != "":
@@ -44,7 +44,7 @@ func (c current) commentOn(s subject) string {
 	return c.setComments[s.set]
 }
 
-// allComments are those that an import finds.
+// allComments returns every non-empty comment, for an import.
 func (c current) allComments(ofSets map[string]string) map[string]string {
 	all := map[string]string{}
 	for name, alias := range c.aliases {
@@ -60,7 +60,8 @@ func (c current) allComments(ofSets map[string]string) map[string]string {
 	return all
 }
 
-// comments refuses comments on what is not configured. Without known, names may still come.
+// comments validates the comments attribute. Keys that match nothing in the configuration are
+// rejected only if known is set, since otherwise more names may appear.
 func (v *validation) comments(want ruleset, known bool) {
 	if v.model.Comments.IsNull() {
 		return
@@ -75,26 +76,26 @@ func (v *validation) comments(want ruleset, known bool) {
 		case seen[on]:
 			v.refuse(at, "duplicates another key in a different spelling")
 		case known && !want.holds(on):
-			v.refuse(at, `names nothing that is configured here: an alias ("office"), a set ("+admins") or a member of one ("+admins/10.0.9.0/24")`)
+			v.refuse(at, "does not match an alias (\"office\"), an IP set (\"+admins\") or a set member (\"+admins/10.0.9.0/24\") that this resource configures")
 		}
 		seen[on] = true
 	}
 }
 
-// stored checks that PVE stores a comment at the end of a line as it is written.
+// stored checks that PVE can store the comment unchanged at the end of a line.
 func (v *validation) stored(at path.Path, comment string) {
-	// PVE trims the line before it decodes it, and takes this byte for a no-break space.
+	// PVE trims the line before decoding it, and treats this byte as a no-break space.
 	if strings.HasSuffix(comment, "\xa0") && comment == strings.TrimSpace(comment) {
 		last, _ := utf8.DecodeLastRuneInString(comment)
-		v.refuse(at, fmt.Sprintf("ends with %q, which PVE damages at the end of a line: add another character after it, such as a full stop", last))
+		v.refuse(at, fmt.Sprintf("ends with %q, which PVE corrupts at the end of a line: add another character after it, such as a period", last))
 	}
 	if plainComment(comment) != comment {
 		v.diags.AddAttributeWarning(at, `Proxmox VE does not store the firewall comment "0"`,
-			fmt.Sprintf(`%s is "0", which PVE takes for no comment. This causes no diff. To see a comment in PVE, use another text, such as "rule 0".`, at))
+			fmt.Sprintf("%s is \"0\", which PVE treats as no comment. This causes no diff. To see a comment in PVE, use a different text, such as \"rule 0\".", at))
 	}
 }
 
-// readSetComments reads the list of sets, which alone has their comments.
+// readSetComments reads the list of sets, the only response that includes their comments.
 func (j *job) readSetComments(ctx context.Context) (err error) {
 	if len(j.want.comments)+len(j.was.comments) > 0 {
 		j.cur.setComments, _, err = j.client.Firewall.Sets(ctx, j.scope)
@@ -102,7 +103,8 @@ func (j *job) readSetComments(ctx context.Context) (err error) {
 	return err
 }
 
-// commentChanges are the comments that differ; "" removes one that is no longer configured.
+// commentChanges returns the comments that differ from PVE's. An empty value removes a comment that
+// is no longer configured.
 func (j *job) commentChanges() map[subject]string {
 	wanted := map[subject]string{}
 	for key := range j.was.comments {
@@ -115,14 +117,15 @@ func (j *job) commentChanges() map[subject]string {
 	return wanted
 }
 
-// takeComment hands a comment to the call that makes its subject.
+// takeComment removes a pending comment and returns it, for the call that creates its subject.
 func (j *job) takeComment(on subject) string {
 	comment := j.unwritten[on]
 	delete(j.unwritten, on)
 	return comment
 }
 
-// writeComments writes the rest. They decide nothing about traffic, so they come after all else.
+// writeComments writes the remaining comments. They do not affect traffic, so they are written
+// last.
 func (j *job) writeComments(ctx context.Context) error {
 	for on, comment := range j.unwritten {
 		if err := j.writeComment(ctx, on, comment); err != nil {

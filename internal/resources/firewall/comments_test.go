@@ -4,7 +4,7 @@ import (
 	"testing"
 )
 
-// TestCommentZero: PVE stores "0" as no comment, which is a warning and no diff.
+// TestCommentZero checks that "0", which PVE stores as no comment, causes a warning and no diff.
 func TestCommentZero(t *testing.T) {
 	t.Parallel()
 	zero := []any{allow(object{"comment": "0"}), port("22", object{"comment": "1"})}
@@ -33,8 +33,8 @@ func TestCommentZero(t *testing.T) {
 	}
 }
 
-// TestCommentRoundTrip: wherever it stands, a comment applies and then plans empty, or is
-// refused in the plan.
+// TestCommentRoundTrip checks that a comment on any object either applies and then plans empty, or
+// is rejected in the plan.
 func TestCommentRoundTrip(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)

@@ -12,7 +12,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// ports are rules for n ports from the first on.
+// ports returns rules for n consecutive ports, starting at first.
 func ports(first, n int) []any {
 	rules := make([]any, n)
 	for i := range rules {
@@ -21,8 +21,8 @@ func ports(first, n int) []any {
 	return rules
 }
 
-// TestCostIsLinear: ten times the entries take at most twelve times the calls and bytes, to
-// create them, to change them all and to destroy them.
+// TestCostIsLinear checks that creating, changing and destroying ten times the entries takes at
+// most twelve times the calls and bytes.
 func TestCostIsLinear(t *testing.T) {
 	t.Parallel()
 	const few = 25
@@ -72,8 +72,8 @@ func TestCostIsLinear(t *testing.T) {
 	}
 }
 
-// TestLongListKeepsForeignRule: a rule that somebody adds while a long list is being removed
-// shifts all positions, and stays.
+// TestLongListKeepsForeignRule adds an unmanaged rule while a long list is being removed. It shifts
+// all positions, and must be kept.
 func TestLongListKeepsForeignRule(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -92,7 +92,7 @@ func TestLongListKeepsForeignRule(t *testing.T) {
 	wantRules(t, lab.Hand, at(20000), "in DROP")
 }
 
-// TestTooLarge: what cannot fit into PVE's file is refused before any call.
+// TestTooLarge checks that a firewall too large for PVE's file is rejected before any call.
 func TestTooLarge(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)

@@ -11,14 +11,15 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// definitions are what the cluster's rules depend on, whichever resource configures it. An
-// entry without a value stands for something that is not there.
+// definitions are the sets, aliases, groups and options that the cluster's rules depend on,
+// whichever resource configures them. An entry with a zero value marks something that does not
+// exist.
 type definitions struct {
 	sets map[string]members
-	// aliases are by their names in lower case.
+	// aliases is keyed by lowercase name.
 	aliases map[string]string
 	groups  map[string][]proxmox.FirewallRule
-	// options are by PVE's names.
+	// options is keyed by PVE's option name.
 	options map[string]string
 }
 
@@ -26,7 +27,7 @@ func newDefinitions() definitions {
 	return definitions{sets: map[string]members{}, aliases: map[string]string{}, groups: map[string][]proxmox.FirewallRule{}, options: map[string]string{}}
 }
 
-// put takes over the entries of others.
+// put copies the entries of other into d.
 func (d definitions) put(other definitions) {
 	maps.Copy(d.sets, other.sets)
 	maps.Copy(d.aliases, other.aliases)
@@ -34,7 +35,7 @@ func (d definitions) put(other definitions) {
 	maps.Copy(d.options, other.options)
 }
 
-// defined is what the resource makes of the cluster's definitions.
+// defined returns the resource's planned changes to the cluster's definitions.
 func (c *check) defined() definitions {
 	d, was := newDefinitions(), c.state.ruleset()
 	if c.scope.Kind == proxmox.FirewallGroup {
@@ -60,12 +61,12 @@ func (c *check) defined() definitions {
 	return d
 }
 
-// plannedDefinitions are those of the resources that this run has planned so far. The CLI plans
-// a resource after those that it depends on.
+// plannedDefinitions collects the definitions of the resources planned so far in this run. The CLI
+// plans a resource after its dependencies.
 type plannedDefinitions struct {
 	mu  sync.Mutex
 	all []definitions
-	// undecided is set once one was planned whose result only the apply shows.
+	// undecided is set once a resource is planned whose result is not known until apply.
 	undecided bool
 }
 
@@ -75,7 +76,7 @@ func (p *plannedDefinitions) add(d definitions, undecided bool) {
 	p.all, p.undecided = append(p.all, d), p.undecided || undecided
 }
 
-// merged are all of them, in maps of their own.
+// merged returns all definitions, merged into new maps.
 func (p *plannedDefinitions) merged() (d definitions, undecided bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -86,7 +87,7 @@ func (p *plannedDefinitions) merged() (d definitions, undecided bool) {
 	return d, p.undecided
 }
 
-// fill reads from PVE what these lists of the cluster's rules need and the definitions lack.
+// fill reads from PVE the missing definitions that the given lists of cluster rules need.
 func (d definitions) fill(ctx context.Context, client *proxmox.Client, lists ...[]proxmox.FirewallRule) error {
 	cluster := proxmox.FirewallScope{Kind: proxmox.FirewallCluster}
 	rules := slices.Concat(lists...)
@@ -146,7 +147,7 @@ func (d definitions) fillGroups(ctx context.Context, client *proxmox.Client, rul
 	return nil
 }
 
-// fillOptions reads from PVE the options that the definitions lack.
+// fillOptions reads the missing options from PVE.
 func (d definitions) fillOptions(ctx context.Context, client *proxmox.Client) error {
 	options, err := client.Firewall.Options(ctx, proxmox.FirewallScope{Kind: proxmox.FirewallCluster})
 	for key, value := range options.Values {
@@ -157,7 +158,7 @@ func (d definitions) fillOptions(ctx context.Context, client *proxmox.Client) er
 	return err
 }
 
-// expand puts the rules of known security groups in the place of the rules that stand for them.
+// expand replaces each rule that refers to a known security group with the group's rules.
 func (d definitions) expand(rules []proxmox.FirewallRule) []proxmox.FirewallRule {
 	var all []proxmox.FirewallRule
 	for _, rule := range rules {

@@ -12,7 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// IdentitySchema describes what identifies a firewall: what it belongs to.
+// IdentitySchema defines the identity of a firewall: its scope and, for a guest, the uid.
 func (r *Resource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
 	resp.IdentitySchema = identityschema.Schema{Attributes: map[string]identityschema.Attribute{
 		"id":  identityschema.StringAttribute{RequiredForImport: true, Description: "The firewall's scope, as in the id attribute: vm/20001, node/pve1, cluster:tag."},

@@ -15,8 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// ImportState takes a firewall into the state by its id. The read that follows
-// fills in all that it has.
+// ImportState imports a firewall by ID. The following Read fills in its contents.
 func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	id, uid := req.ID, ""
 	if id == "" {
@@ -36,7 +35,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 	defer cancel()
 	err = j.exists(ctx)
 	if err == nil && uid != "" && uid != j.guest.UID {
-		err = fmt.Errorf("%s carries the marker of another guest than the one wanted: its uid is %s", j.guest, j.guest.UID)
+		err = fmt.Errorf("%s is not the requested guest: its marker has the uid %s", j.guest, j.guest.UID)
 	}
 	if err != nil {
 		explain.AddError(&resp.Diagnostics, fmt.Sprintf("import %q", id), err)
@@ -59,7 +58,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 	tfbase.SetPrivate(ctx, resp.Private, privateImported, true, &resp.Diagnostics)
 }
 
-// exists fails where there is no such thing, or a guest that is not ours.
+// exists returns an error if the scope does not exist or is an unmanaged guest.
 func (j *job) exists(ctx context.Context) error {
 	switch j.scope.Kind {
 	case proxmox.FirewallVM, proxmox.FirewallContainer:
@@ -79,7 +78,7 @@ func (j *job) exists(ctx context.Context) error {
 	return nil
 }
 
-// parseID reads an id such as vm/20001, security_group/web or cluster:tag.
+// parseID parses an ID such as vm/20001, security_group/web or cluster:tag.
 func parseID(id string) (scope proxmox.FirewallScope, tag string, err error) {
 	place, tag, tagged := strings.Cut(id, ":")
 	if tagged && !lowerName.MatchString(tag) {

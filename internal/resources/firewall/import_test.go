@@ -8,8 +8,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 )
 
-// TestImported: what an import finds can be made a configuration, and stays as it is
-// where nobody configures it.
+// TestImported checks that imported values can be turned into a configuration, and stay unchanged
+// if they are not configured.
 func TestImported(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -33,7 +33,7 @@ func TestImported(t *testing.T) {
 	wantEmpty(t, lab, wall, generated)
 	wantEmpty(t, lab, wall, of(20000, nil))
 
-	// A change of something else leaves it alone, and what is made by hand meanwhile.
+	// An unrelated change leaves imported values and manual additions alone.
 	dhcp := func(policy any) object {
 		return of(20000, object{"options": object{"dhcp": true, "policy_in": policy}})
 	}
@@ -49,7 +49,7 @@ func TestImported(t *testing.T) {
 	wantOptions(t, lab.Hand, at(20000), map[string]string{"enable": "1", "policy_in": "ACCEPT", "radv": "1", "dhcp": "1"})
 	wantEmpty(t, lab, wall, dhcp(nil))
 
-	// Once it was configured it goes when it no longer is.
+	// Once a value has been configured, removing it from the configuration resets it.
 	apply(t, wall, dhcp("REJECT"))
 	apply(t, wall, dhcp(nil))
 	wantOptions(t, lab.Hand, at(20000), map[string]string{"enable": "1", "radv": "1", "dhcp": "1"})

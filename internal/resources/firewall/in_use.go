@@ -12,8 +12,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// inUse warns where a security group, or an IP set or alias of the cluster, is renamed
-// while other firewalls refer to it: the apply leaves it in place.
+// inUse warns if a security group, or an IP set or alias of the cluster, is renamed while other
+// firewalls refer to it. The apply leaves the old one in place.
 func (c *check) inUse(ctx context.Context) {
 	old, ok := c.state.scope(ctx, c.diags)
 	switch {
@@ -35,12 +35,13 @@ func (c *check) namesInUse(ctx context.Context) {
 	was := c.state.ruleset()
 	removed := c.removed(was)
 	if adds := len(c.want.sets)+len(c.want.aliases) > len(was.sets)+len(was.aliases)-len(removed); !adds {
-		return // What only goes usually goes with its users, and reading those takes a call for each guest.
+		return // A plain removal usually removes the references too, and finding them takes one call per guest.
 	}
 	users := c.usersOf(ctx, c.scope, removed...)
 	var lines []string
 	for _, name := range removed {
-		// Where this resource has the cluster's rules, they change before the name goes.
+		// If this resource manages the cluster's rules, they are updated before the name is
+		// removed.
 		who := slices.DeleteFunc(users[name], func(user string) bool { return user == c.scope.String() && c.want.managed })
 		if len(who) > 0 {
 			lines = append(lines, fmt.Sprintf("%s is used by %s.", capital(name.String()), strings.Join(who, ", ")))
@@ -48,8 +49,8 @@ func (c *check) namesInUse(ctx context.Context) {
 	}
 	if len(lines) > 0 {
 		c.diags.AddWarning("Renaming an IP set or alias that is in use", strings.Join(lines, "\n")+
-			"\n\nWhat is still in use when this resource is applied stays, and the next apply removes it once no rule refers to it. "+
-			"To rename one, add the new name, point the rules to it, and remove the old name in a second apply.")
+			"\n\nAn IP set or alias that is still in use when this resource is applied is kept, and the next apply removes it once no "+
+			"rule refers to it. To rename one, add the new name, point the rules to it, and remove the old name in a second apply.")
 	}
 }
 

@@ -7,12 +7,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
-// What an import finds is in the state, so that a configuration can be made of it. It
-// becomes a matter of the resource once it is configured and something is applied; until
-// then a plan leaves it as it is, and no rule, set or option is removed for not being
-// configured.
+// An import stores everything it finds in the state, so that a configuration can be generated from
+// it. The resource manages such a value only after it has been configured and applied. Until then
+// plans leave it unchanged, so no rule, set or option is removed just because it is not configured.
 
-// part is the value of an attribute that an import fills, or of an option.
+// part returns the value of an option, or of an attribute that an import fills.
 func (m model) part(name string) attr.Value {
 	switch name {
 	case "comment":
@@ -31,7 +30,7 @@ func (m model) part(name string) attr.Value {
 	return optionValue(m, name)
 }
 
-// parts are the names of all that an import may fill.
+// parts lists the attributes and options that an import may fill.
 var parts = func() []string {
 	all := []string{"comment", "rules", "ip_sets", "aliases", "comments", "spoof_protection"}
 	for _, o := range options {
@@ -40,17 +39,17 @@ var parts = func() []string {
 	return all
 }()
 
-// filled names what the model of an import holds.
+// filled returns the names of the parts that are not null.
 func (m model) filled() []string {
 	return slices.DeleteFunc(slices.Clone(parts), func(name string) bool { return m.part(name).IsNull() })
 }
 
-// silentOn are those of some names that a configuration does not speak of.
+// silentOn returns those of the names that the configuration leaves null.
 func (m model) silentOn(names []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !m.part(name).IsNull() })
 }
 
-// without is the model without some of its parts.
+// without returns the model with the named parts set to null.
 func (m model) without(names []string) model {
 	values := m.Options.Attributes()
 	for _, name := range names {

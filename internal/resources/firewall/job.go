@@ -15,57 +15,56 @@ import (
 	"terraform-provider-proxmox/internal/resources/firewall/plan"
 )
 
-// job brings one firewall to what is wanted. It begins anew from what is there
-// whenever somebody else was faster, or an answer was lost: each beginning keeps
-// the promise that nothing is open in between.
+// job brings one firewall to its desired state. After a concurrent change or a lost response it
+// starts over from the current state. No attempt ever allows extra traffic in between.
 type job struct {
 	client  *proxmox.Client
 	scope   proxmox.FirewallScope
 	foreign bool
-	// guest is the one that a guest's firewall belongs to.
+	// guest is the owner of a guest firewall.
 	guest proxmox.Guest
 	own   marker
-	// want is to be, was is what the resource had: what it no longer wants goes.
+	// want is the desired state and was the previous one. Anything that is only in was is removed.
 	want, was ruleset
 	diags     *diag.Diagnostics
 
 	cur current
 	// unwritten are the comments that this attempt has yet to write.
 	unwritten map[subject]string
-	// made is set when the security group was made here.
+	// made is set if this resource created the security group.
 	made bool
-	// warned is set once the network devices were looked at.
+	// warned is set once the network devices have been checked.
 	warned bool
-	// leaving is set where the resource is destroyed.
+	// leaving is set if the resource is being destroyed.
 	leaving bool
-	// kept are names that were to go and stay, since others use them.
+	// kept are names that were not removed because others still use them.
 	kept []proxmox.FirewallName
-	// inherited is what an import found and nobody has configured since. Unlike what a
-	// guest inherits, it is in plan and state.
+	// inherited names the imported values that have not been configured since. Unlike a guest's
+	// inherited settings, they appear in plan and state.
 	inherited []string
 }
 
-// current is what the firewall has.
+// current is the firewall as read from PVE.
 type current struct {
 	rules   proxmox.FirewallRules
 	options proxmox.FirewallOptions
-	// sets are those of the resource that exist.
+	// sets holds those of the resource's sets that exist.
 	sets    map[string]map[string]proxmox.FirewallMember
 	aliases map[string]proxmox.FirewallAlias
-	// setComments are read only where the resource has comments.
+	// setComments is read only if the resource has comments.
 	setComments map[string]string
-	// group tells whether the security group exists.
+	// group reports whether the security group exists.
 	group   bool
 	comment string
 }
 
-// tries bounds how often a job begins anew: for about half a minute.
+// tries limits the attempts of a job, to about half a minute in total.
 const tries = 13
 
-// errMoved says that the rules are not as they were left.
-var errMoved = errors.New("somebody else is changing the rules at the same time, or Proxmox VE stored a rule in another form than it was sent")
+// errMoved means that the rules differ from what the job expected.
+var errMoved = errors.New("the rules are being changed concurrently, or Proxmox VE stored a rule in a different form than it was sent")
 
-// run does the job.
+// run applies the changes, starting over after errors that allow it.
 func (j *job) run(ctx context.Context) error {
 	release, err := j.client.Firewall.Hold(ctx, j.scope)
 	if err != nil {
@@ -80,13 +79,13 @@ func (j *job) run(ctx context.Context) error {
 	})
 }
 
-// again reports whether an error means to look at the firewall and go on.
+// again reports whether the job should reread the firewall and continue after an error.
 func again(err error) bool {
 	return errors.Is(err, errMoved) || apierrors.IsDigestMismatch(err) || apierrors.IsLostAnswer(err) ||
 		apierrors.CanResendChange(err) || apierrors.IsLockTimeout(err) || apierrors.IsExists(err)
 }
 
-// change makes one mutation, with a permission of its own.
+// change makes one mutating call, with a fresh permission.
 func (j *job) change(ctx context.Context, call func(proxmox.FirewallPermission) error) error {
 	if !j.scope.OfGuest() {
 		shared, err := j.client.Gate.SharedFirewall(j.scope, j.foreign)
@@ -104,7 +103,7 @@ func (j *job) change(ctx context.Context, call func(proxmox.FirewallPermission) 
 	return call(own)
 }
 
-// lookAt warns of network devices that the firewall does not see.
+// lookAt warns once about network devices that the firewall does not filter.
 func (j *job) lookAt(config *guestconfig.Config) {
 	if j.warned || config == nil || j.want.options[keyEnable] != "1" {
 		return
@@ -136,10 +135,10 @@ func (j *job) once(ctx context.Context) error {
 	case on && after:
 		return j.live(ctx)
 	case on:
-		// First on the way out.
+		// Disable the firewall first.
 		return sequence(ctx, j.setOptions(always...), j.idle)
 	default:
-		// Last on the way in.
+		// Enable the firewall last.
 		return sequence(ctx, j.idle, j.setOptions(always...))
 	}
 }
@@ -155,14 +154,14 @@ func sequence(ctx context.Context, all ...work) error {
 	return nil
 }
 
-// idle changes what is not in force: in any order, as long as names exist while
-// rules use them.
+// idle updates an inactive firewall. Order does not matter, as long as names exist while rules use
+// them.
 func (j *job) idle(ctx context.Context) error {
 	return sequence(ctx, j.makeNames, j.changeNames(always...),
 		j.order(j.want.rules, plan.Options{}), j.dropNames)
 }
 
-// live changes what is in force.
+// live updates an active firewall.
 func (j *job) live(ctx context.Context) error {
 	names := j.nameChanges()
 	if !j.rulesDiffer() && len(names) == 0 && !j.newNames() {
@@ -186,8 +185,8 @@ func (j *job) live(ctx context.Context) error {
 	return sequence(ctx, append(all, j.setOptions(late), j.dropNames)...)
 }
 
-// paused turns off the rules that allow traffic by a name which others refuse by,
-// while its meaning changes.
+// paused returns the rules with the ACCEPT rules that use any of the names disabled. It is used
+// while a name changes that both allows and blocks traffic.
 func paused(rules []proxmox.FirewallRule, names map[string]bool) []proxmox.FirewallRule {
 	out := slices.Clone(rules)
 	for i, rule := range out {
@@ -198,7 +197,7 @@ func paused(rules []proxmox.FirewallRule, names map[string]bool) []proxmox.Firew
 	return out
 }
 
-// owned are the rules of the resource in a list.
+// owned returns the rules in the list that belong to the resource.
 func (j *job) owned(list []proxmox.FirewallRule) []proxmox.FirewallRule {
 	var out []proxmox.FirewallRule
 	for _, rule := range list {
@@ -213,7 +212,8 @@ func (j *job) rulesDiffer() bool {
 	return j.want.managed && !slices.Equal(j.owned(j.cur.rules.Rules), j.want.rules)
 }
 
-// order brings the rules to a list; turn is done when the plan turns.
+// order returns the work that turns the current rules into the wanted list. turn runs at the plan's
+// Turn step.
 func (j *job) order(wanted []proxmox.FirewallRule, o plan.Options, turn ...work) work {
 	return func(ctx context.Context) error {
 		if !j.want.managed {

@@ -13,8 +13,8 @@ import (
 
 const accepts = "ACCEPT"
 
-// referenceOf is the name of a set ("+name") or an alias that one end of a rule
-// names, wherever it is said to be. An alias's is in lower case: to PVE it is the same.
+// referenceOf returns the set ("+name") or alias that a rule's source or destination refers to,
+// without a "guest/" or "dc/" prefix. Alias names are lowercased, since PVE ignores their case.
 func referenceOf(end string) string {
 	set := strings.HasPrefix(end, "+")
 	name := strings.TrimPrefix(end, "+")
@@ -30,10 +30,10 @@ func referenceOf(end string) string {
 	return ""
 }
 
-// usage is what rules do by a name.
+// usage records whether rules allow or block traffic by a name.
 type usage struct{ allows, refuses bool }
 
-// usages are what the rules that are and that are to be do, by name.
+// usages returns the usage of each name in the current and the wanted rules.
 func (j *job) usages() map[string]usage {
 	all := map[string]usage{}
 	for _, rule := range slices.Concat(j.cur.rules.Rules, j.want.rules) {
@@ -47,8 +47,8 @@ func (j *job) usages() map[string]usage {
 	return all
 }
 
-// usage is what a name does. What filters a network device's senders allows; of the cluster's
-// names it is taken that they do.
+// usage returns the usage of a name. A network device's source filter allows traffic, and the
+// cluster's names are assumed to unless a rule blocks by them.
 func (j *job) usage(name string, byRules map[string]usage) usage {
 	found := byRules[name]
 	if strings.HasPrefix(name, "+"+filterSet) || !found.refuses && !j.scope.OfGuest() {
@@ -57,18 +57,18 @@ func (j *job) usage(name string, byRules map[string]usage) usage {
 	return found
 }
 
-// nameChange is one change of what a name means.
+// nameChange is one change to the addresses of a set or alias.
 type nameChange struct {
 	name string
-	// grows is set where the name means more after it, shrinks where it means
-	// less. An alias may do both.
+	// grows is set if the change adds addresses, shrinks if it removes some. An alias change may do
+	// both.
 	grows, shrinks bool
 	usage          usage
 	do             func(context.Context, *job) error
 }
 
-// moment tells when the change is due. While a name both allows and refuses, the
-// rules that allow by it are turned off.
+// moment returns the phase in which to apply the change. If a name both allows and blocks traffic,
+// its ACCEPT rules are disabled during the change.
 func (c nameChange) moment() moment {
 	switch {
 	case c.grows && c.shrinks:
@@ -92,7 +92,7 @@ func (all nameChanges) at(m moment) bool {
 	return false
 }
 
-// mixed are the names that both allow and refuse, and change.
+// mixed returns the changing names that both allow and block traffic.
 func (all nameChanges) mixed() map[string]bool {
 	found := map[string]bool{}
 	for _, c := range all {
@@ -103,7 +103,7 @@ func (all nameChanges) mixed() map[string]bool {
 	return found
 }
 
-// nameChanges are the changes of names that exist.
+// nameChanges returns the changes to existing sets and aliases.
 func (j *job) nameChanges() nameChanges {
 	var all nameChanges
 	usages := j.usages()
@@ -165,7 +165,8 @@ func (j *job) memberDigest(ctx context.Context, set string) (string, error) {
 	return digestOf(len(j.cur.sets[set]), func() (string, error) { return j.readSet(ctx, set) })
 }
 
-// editMember reads a member and writes it back: PVE forgets what a change leaves out.
+// editMember reads a member, edits it and writes it back, because PVE clears fields that an update
+// omits.
 func (j *job) editMember(ctx context.Context, set, cidr string, edit func(*proxmox.FirewallMember)) error {
 	digest, err := j.memberDigest(ctx, set)
 	if err != nil {
@@ -217,8 +218,8 @@ func (j *job) editAlias(ctx context.Context, name string, edit func(*proxmox.Fir
 	})
 }
 
-// changeNames makes the changes that are due. What was found when the job began
-// is changed; somebody else's doings meanwhile make it begin anew.
+// changeNames returns the work that applies the changes of the given phases. They are computed from
+// the job's initial read; a concurrent change makes the job start over.
 func (j *job) changeNames(moments ...moment) work {
 	changes := j.nameChanges()
 	return func(ctx context.Context) error {
@@ -236,7 +237,7 @@ func (j *job) changeNames(moments ...moment) work {
 	}
 }
 
-// newNames reports whether a set or an alias is to be made.
+// newNames reports whether a set or an alias has to be created.
 func (j *job) newNames() bool {
 	for name := range j.want.sets {
 		if _, exists := j.cur.sets[name]; !exists {
@@ -251,8 +252,7 @@ func (j *job) newNames() bool {
 	return false
 }
 
-// makeNames makes the aliases and sets that do not exist yet, before rules use
-// them.
+// makeNames creates the missing aliases and sets, before rules use them.
 func (j *job) makeNames(ctx context.Context) error {
 	for _, name := range names(j.want.aliases, nil) {
 		if _, exists := j.cur.aliases[name]; exists {
@@ -292,9 +292,9 @@ func (j *job) makeSet(ctx context.Context, name string) error {
 	return nil
 }
 
-// dropNames removes the sets and aliases that the resource had and no longer
-// wants, once no rule of its own uses them. What others use stays: without it their
-// rules would do nothing, and a list of who is kept out would be open.
+// dropNames removes the sets and aliases that the resource no longer wants, once its own rules no
+// longer use them. Names that others use are kept: without them their rules would have no effect,
+// and a blocklist would stop blocking.
 func (j *job) dropNames(ctx context.Context) error {
 	j.kept = nil
 	var sets, aliases []proxmox.FirewallName
@@ -315,7 +315,7 @@ func (j *job) dropNames(ctx context.Context) error {
 	return j.dropUnused(ctx, aliases)
 }
 
-// dropUnused removes those of some names that nobody uses.
+// dropUnused removes those of the names that nothing uses.
 func (j *job) dropUnused(ctx context.Context, gone []proxmox.FirewallName) error {
 	if len(gone) == 0 {
 		return nil

@@ -11,8 +11,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// read reads what the job is about: one call for the rules, one for the options,
-// one for each set, and one for all aliases.
+// read reads the parts of the firewall that the job manages: one call for the rules, one for the
+// options, one for each set, and one for all aliases.
 func (j *job) read(ctx context.Context) error {
 	j.cur = current{
 		options: proxmox.FirewallOptions{Values: map[string]string{}},
@@ -44,7 +44,7 @@ func (j *job) readOptions(ctx context.Context) (err error) {
 	return err
 }
 
-// names are those of the resource, now or before.
+// names returns the sorted union of the keys of both maps.
 func names[T any](want, was map[string]T) []string {
 	all := slices.AppendSeq(slices.Collect(maps.Keys(want)), maps.Keys(was))
 	slices.Sort(all)
@@ -60,7 +60,7 @@ func (j *job) readSets(ctx context.Context) error {
 	return nil
 }
 
-// readSet reads a set's members, by their plain spelling, and returns its digest.
+// readSet reads a set's members, keyed by normalized address, and returns its digest.
 func (j *job) readSet(ctx context.Context, name string) (string, error) {
 	list, digest, err := j.client.Firewall.Members(ctx, j.scope, name)
 	if err != nil {
@@ -81,8 +81,8 @@ func (j *job) readAliases(ctx context.Context) error {
 	return err
 }
 
-// aliasDigest reads the aliases and returns their digest. To PVE names in another case
-// are the same: they go by the resource's own spelling.
+// aliasDigest reads the aliases and returns their digest. PVE ignores the case of alias names, so
+// they are keyed by the resource's spelling.
 func (j *job) aliasDigest(ctx context.Context) (string, error) {
 	list, digest, err := j.client.Firewall.Aliases(ctx, j.scope)
 	if err != nil {
@@ -100,7 +100,7 @@ func (j *job) aliasDigest(ctx context.Context) (string, error) {
 	return digest, nil
 }
 
-// group makes the security group, or gives it its comment.
+// group creates the security group, or updates its comment.
 func (j *job) group(ctx context.Context) error {
 	if j.scope.Kind != proxmox.FirewallGroup || j.cur.group && j.cur.comment == j.commentWanted() {
 		return nil
@@ -118,7 +118,8 @@ func (j *job) group(ctx context.Context) error {
 	return err
 }
 
-// commentWanted leaves a comment alone that never was a matter of the resource.
+// commentWanted returns the group's desired comment, which is the current one if the resource never
+// managed it.
 func (j *job) commentWanted() string {
 	if j.want.comment == "" && j.was.comment == "" {
 		return j.cur.comment
@@ -126,7 +127,7 @@ func (j *job) commentWanted() string {
 	return j.want.comment
 }
 
-// optionChanges are the options that are to be other than they are.
+// optionChanges are the options to set and to unset.
 type optionChanges struct {
 	set   map[string]string
 	unset []string
@@ -148,7 +149,7 @@ func (j *job) optionChanges() optionChanges {
 	return changes
 }
 
-// apply are the options after the changes.
+// apply returns the options after the changes.
 func (c optionChanges) apply(values map[string]string) map[string]string {
 	after := maps.Clone(values)
 	maps.Copy(after, c.set)
@@ -158,7 +159,7 @@ func (c optionChanges) apply(values map[string]string) map[string]string {
 	return after
 }
 
-// only are the changes that are due at some moments.
+// only returns the changes that belong to the given phases.
 func (c optionChanges) only(moments ...moment) optionChanges {
 	some := optionChanges{set: map[string]string{}}
 	for key, value := range c.set {
@@ -178,7 +179,7 @@ func (c optionChanges) at(m moment) bool { return !c.only(m).empty() }
 
 func (c optionChanges) empty() bool { return len(c.set)+len(c.unset) == 0 }
 
-// setOptions changes those options that are due, in one call.
+// setOptions returns the work that changes the options of the given phases in one call.
 func (j *job) setOptions(moments ...moment) work {
 	return func(ctx context.Context) error {
 		due := j.optionChanges().only(moments...)

@@ -8,13 +8,13 @@ import (
 	"terraform-provider-proxmox/internal/resources/firewall/plan"
 )
 
-// shortList is the length up to which a list is read whole before each call that changes it.
-// For longer ones that cost would grow with the square of the length.
+// shortList is the maximum length of a list that is reread in full before each change. For longer
+// lists that cost would be quadratic.
 const shortList = 20
 
-// follow makes the steps of a plan. A call that names a position takes the list's digest, which
-// is read right before it, together with what shows that nobody else has changed the list. At
-// the end the whole list has to be what the steps make of it.
+// follow executes the steps of a plan. A call that names a position carries the list's digest,
+// which is read right before the call, along with a check that nobody else changed the list. At the
+// end the whole list must match the expected result.
 func (j *job) follow(ctx context.Context, steps []plan.Step, turn []work) error {
 	expected, digest, stale := plan.NewList(j.cur.rules.Rules), j.cur.rules.Digest, false
 	for _, step := range steps {
@@ -42,20 +42,20 @@ func (j *job) follow(ctx context.Context, steps []plan.Step, turn []work) error 
 	return nil
 }
 
-// verify checks the list before a step, and returns its digest. Of a long list only the rules
-// at the step's positions are read: PVE returns each with the digest of all.
+// verify checks the list before a step and returns its digest. For a long list it reads only the
+// rules at the step's positions, since PVE returns the digest of the whole list with each rule.
 func (j *job) verify(ctx context.Context, expected *plan.List, step plan.Step) (digest string, err error) {
 	if max(expected.Len(), len(j.cur.rules.Rules), len(j.want.rules)) > shortList {
 		if digest, ok := j.probe(ctx, expected, step); ok {
 			return digest, nil
 		}
 	}
-	err = j.reread(ctx, expected) // It also tells why a probe has failed.
+	err = j.reread(ctx, expected) // This also reports why a probe failed.
 	return j.cur.rules.Digest, err
 }
 
-// probe reports whether the rules at a step's positions are the expected ones. The digest is of
-// the first read, so that PVE refuses the step after any change since.
+// probe reports whether the rules at a step's positions are the expected ones. It returns the
+// digest of the first read, so that PVE rejects the step after any later change.
 func (j *job) probe(ctx context.Context, expected *plan.List, step plan.Step) (digest string, ok bool) {
 	positions := []int{step.At}
 	if step.Kind == plan.Move {
@@ -103,9 +103,9 @@ func (j *job) step(ctx context.Context, step plan.Step, list *plan.List, digest 
 	})
 }
 
-// digestOf reads a list of named entries again before one of them is changed, and returns its
-// digest. Of a long list it reads nothing and returns none: a name, unlike a position, stays
-// the same whatever else changes.
+// digestOf rereads a list of named entries before one of them is changed, and returns its digest.
+// For a long list it reads nothing and returns "": unlike a position, a name stays valid whatever
+// else changes.
 func digestOf(length int, read func() (string, error)) (string, error) {
 	if length > shortList {
 		return "", nil

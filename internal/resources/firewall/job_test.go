@@ -21,12 +21,12 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// bench is a lab with a guest, and a client that tells of each mutation.
+// bench is a lab with a guest, and a client that reports each mutation.
 type bench struct {
 	t      *testing.T
 	lab    *pvelab.Lab
 	client *proxmox.Client
-	// observed is called after each mutation, watched by another client.
+	// observed is called after each mutation. watcher is a second client for reading the result.
 	observed func(ctx context.Context)
 	watcher  *proxmox.Client
 	guest    proxmox.Guest
@@ -66,7 +66,7 @@ func (b *bench) connect(log proxmox.LogFunc) *proxmox.Client {
 	return client
 }
 
-// makeGuest clones a VM, the way the provider does.
+// makeGuest clones a VM the way the provider does.
 func (b *bench) makeGuest() error {
 	created, err := lifecycle.CreateClone(b.t.Context(), b.client, lifecycle.CloneSpec{
 		Template: 9000, TemplateNode: "pve1", Node: "pve1", Name: "bench", UID: codec.NewUID(), VMID: benchVMID,
@@ -91,7 +91,7 @@ func (b *bench) job(was, want ruleset) *job {
 	}
 }
 
-// state is what the guest's firewall does to traffic now.
+// state returns the traffic model of the guest's current firewall.
 func (b *bench) state(ctx context.Context) traffic.Firewall {
 	b.t.Helper()
 	ctx = context.WithoutCancel(ctx)
@@ -119,7 +119,7 @@ func (b *bench) state(ctx context.Context) traffic.Firewall {
 	return has.traffic()
 }
 
-// traffic is what a ruleset does.
+// traffic returns the traffic model of a ruleset.
 func (r ruleset) traffic() traffic.Firewall {
 	f := traffic.Firewall{
 		Off: r.options[keyEnable] != "1", Rules: r.rules, Aliases: r.aliases,
@@ -143,8 +143,8 @@ func (r ruleset) traffic() traffic.Firewall {
 
 var jobPackets = traffic.Packets("10.0.0.5", "10.0.7.5", "10.9.0.5", "192.168.1.5")
 
-// jobRules are the rules that random firewalls are drawn from. Each name is used
-// by rules that allow, or by rules that refuse, and "both" by either.
+// jobRules are the rules that random firewalls are drawn from. Each name is used only to allow or
+// only to block, except "both".
 var jobRules = []string{
 	"in ACCEPT from +good", "in ACCEPT tcp 22 from +good", "in DROP from +bad", "in REJECT tcp from +bad", "in ACCEPT tcp 80 from +both",
 	"in DROP tcp 22 from +both", "in ACCEPT tcp 443", "in SSH(ACCEPT) from good-alias", "in DROP from bad-alias", "in ACCEPT", "in DROP tcp",
@@ -161,7 +161,7 @@ func randomRuleset(r *rand.Rand) ruleset {
 	if r.IntN(2) == 0 {
 		w.sets[filterSet+"net0"] = randomMembers(r)
 	}
-	// An alias is one network or another that holds it.
+	// An alias is either a network or a larger one that contains it.
 	w.aliases["good-alias"] = []string{"10.0.0.0/24", "10.0.0.0/16"}[r.IntN(2)]
 	w.aliases["bad-alias"] = []string{"10.0.0.0/24", "10.0.0.0/8"}[r.IntN(2)]
 	for range r.IntN(6) {
@@ -189,7 +189,8 @@ func randomMembers(r *rand.Rand) members {
 	return set
 }
 
-// neverMoreOpen fails the test when a state allows what neither end does.
+// neverMoreOpen fails the test if an intermediate state allows traffic that neither the old nor the
+// new state allows.
 func neverMoreOpen(t *testing.T, name string, before, after, now traffic.Firewall) {
 	t.Helper()
 	for _, p := range jobPackets {
@@ -199,8 +200,8 @@ func neverMoreOpen(t *testing.T, name string, before, after, now traffic.Firewal
 	}
 }
 
-// TestJobIsNeverMoreOpen changes random firewalls into others, options, sets and
-// aliases included, and looks at what PVE has after each call.
+// TestJobIsNeverMoreOpen changes random firewalls into others, including options, sets and aliases,
+// and checks PVE's state after each call.
 func TestJobIsNeverMoreOpen(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -232,8 +233,7 @@ func TestJobIsNeverMoreOpen(t *testing.T) {
 	}
 }
 
-// TestJobKilled cancels a change after each of its calls, as a kill does, and
-// does it anew.
+// TestJobKilled cancels a change after each of its calls, as a kill does, and then reruns it.
 func TestJobKilled(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -275,8 +275,7 @@ func TestJobKilled(t *testing.T) {
 	}
 }
 
-// TestJobLosesAnswers loses the answer to each call, before and after it was
-// done.
+// TestJobLosesAnswers drops the response to each call, before and after the call takes effect.
 func TestJobLosesAnswers(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -304,7 +303,7 @@ func TestJobLosesAnswers(t *testing.T) {
 	}
 }
 
-// TestJobWithOthers changes the firewall while somebody else does the same.
+// TestJobWithOthers changes the firewall while another client changes it too.
 func TestJobWithOthers(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -319,7 +318,7 @@ func TestJobWithOthers(t *testing.T) {
 	slices.Reverse(was.rules)
 	must(t, b.job(ruleset{}, was).run(t.Context()))
 
-	// Somebody makes a rule, and takes away another, in the middle of it.
+	// Another client adds one rule and removes another midway.
 	calls := 0
 	b.observed = func(ctx context.Context) {
 		calls++
@@ -349,8 +348,8 @@ func TestJobWithOthers(t *testing.T) {
 	}
 }
 
-// TestTwoJobs lets two clients set up the same firewall at once, and then two
-// with marked rules of their own.
+// TestTwoJobs runs two clients concurrently on one firewall, first with the same rules and then
+// each with its own tagged rules.
 func TestTwoJobs(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -390,9 +389,9 @@ func (b *bench) with(client *proxmox.Client, j *job) *job {
 	return j
 }
 
-// together runs jobs at once, as from two machines. PVE takes no digest with a
-// new rule, so that the loser of a race may only find out afterwards: both are
-// run until nobody is in the way.
+// together runs jobs concurrently, as if from two machines. PVE accepts no digest for a new rule,
+// so the loser of a race may only notice afterwards. The jobs are rerun until they no longer
+// conflict.
 func (b *bench) together(jobs ...*job) {
 	b.t.Helper()
 	ctx, cancel := context.WithTimeout(b.t.Context(), time.Minute)

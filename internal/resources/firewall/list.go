@@ -21,13 +21,13 @@ type listResource struct{ Resource }
 // NewList returns the list resource.
 func NewList() tflist.ListResource { return &listResource{*New()} }
 
-// listFilter is which firewalls are asked for.
+// listFilter selects the firewalls to list.
 type listFilter struct {
 	listing.Filter
 	Foreign types.Bool `tfsdk:"foreign"`
 }
 
-// ListResourceConfigSchema describes what can be asked for.
+// ListResourceConfigSchema defines the filters.
 func (l *listResource) ListResourceConfigSchema(_ context.Context, _ tflist.ListResourceSchemaRequest, resp *tflist.ListResourceSchemaResponse) {
 	attributes := listing.FilterAttributes()
 	attributes["foreign"] = schema.BoolAttribute{
@@ -53,7 +53,7 @@ func (l *listResource) List(ctx context.Context, req tflist.ListRequest, stream 
 	search.Into(ctx, req, stream)
 }
 
-// census finds firewalls.
+// census finds the firewalls to list.
 type census struct {
 	client *proxmox.Client
 	bounds proxmox.VMIDRange
@@ -81,7 +81,7 @@ func (c census) ofGuest(ctx context.Context, guest listing.Guest) (*listing.Item
 	return c.item(ctx, scope, guest.String(), guest.Marker.UID)
 }
 
-// others are the firewalls that belong to no guest.
+// others returns the firewalls of the cluster, the nodes and the security groups.
 func (c census) others(ctx context.Context) ([]listing.Candidate, error) {
 	nodes, err := c.client.View.Nodes(ctx)
 	if err != nil {
@@ -105,7 +105,7 @@ func (c census) others(ctx context.Context) ([]listing.Candidate, error) {
 	return candidates, nil
 }
 
-// item is nil where the firewall holds nothing.
+// item returns the list item of a firewall, or nil if the firewall is empty.
 func (c census) item(ctx context.Context, scope proxmox.FirewallScope, name, uid string) (*listing.Item, error) {
 	there, err := c.holds(ctx, scope)
 	if err != nil || !there {

@@ -12,20 +12,20 @@ import (
 	"terraform-provider-proxmox/internal/resources/firewall/plan"
 )
 
-// entrances are the TCP ports that are to stay open to the provider: PVE's API
-// and SSH; with them the macros and services that stand for them.
+// entrances are the TCP ports that must stay open to the provider, PVE's API and SSH, with their
+// macro and service names.
 var entrances = []struct {
 	port           int
 	macro, service string
 }{{8006, "PMG", ""}, {22, "SSH", "ssh"}}
 
-// managementSet is the set whose members PVE itself lets reach the nodes where
-// no rule decides: pve-firewall judges it after the rules and before the policy.
+// managementSet is the set whose members PVE allows to reach the nodes if no rule matches:
+// pve-firewall evaluates it after the rules and before the policy.
 const managementSet = "management"
 
-// closed tells why the planned firewall may lock out who comes from an address, or "". What
-// other resources have planned counts as done; all else is read from PVE, unless the resource
-// alone is seen to keep the way open.
+// closed returns the reason why the planned firewall may block an address, or "". Changes that
+// other resources have planned count as applied. Everything else is read from PVE, unless this
+// resource alone is known to allow the address.
 func (c *check) closed(ctx context.Context, from netip.Addr, planned definitions) (why string, err error) {
 	lists, err := c.clusterRules(ctx)
 	if err != nil {
@@ -41,8 +41,7 @@ func (c *check) closed(ctx context.Context, from netip.Addr, planned definitions
 	return planned.closed(ctx, c.client, from, lists...)
 }
 
-// closed tells why one of some lists of the cluster's rules may lock out who comes from an
-// address, or "".
+// closed returns the reason why any of the lists of cluster rules may block an address, or "".
 func (d definitions) closed(ctx context.Context, client *proxmox.Client, from netip.Addr, lists ...[]proxmox.FirewallRule) (why string, err error) {
 	if err := d.fill(ctx, client, lists...); err != nil {
 		return "", err
@@ -55,7 +54,7 @@ func (d definitions) closed(ctx context.Context, client *proxmox.Client, from ne
 	return "", nil
 }
 
-// clusterRules are the lists that the cluster may have after the apply.
+// clusterRules returns the rule lists that the cluster may have after the apply.
 func (c *check) clusterRules(ctx context.Context) ([][]proxmox.FirewallRule, error) {
 	if c.want.managed && c.planned.marker() == "" {
 		return [][]proxmox.FirewallRule{c.want.rules}, nil
@@ -64,8 +63,8 @@ func (c *check) clusterRules(ctx context.Context) ([][]proxmox.FirewallRule, err
 	return c.results(has.Rules), err
 }
 
-// narrows tells why the plan closes the way that a cluster's firewall, which is enabled
-// elsewhere, is seen to keep open; "" where it does not.
+// narrows returns the reason why the plan may block the provider in a cluster firewall that is
+// enabled elsewhere and is known to allow it now, or "".
 func (c *check) narrows(ctx context.Context, planned definitions) (why string, err error) {
 	now := newDefinitions()
 	if err := now.fillOptions(ctx, c.client); err != nil || now.options[keyEnable] != "1" {
@@ -96,13 +95,13 @@ func (c *check) narrows(ctx context.Context, planned definitions) (why string, e
 	return after.closed(ctx, c.client, from, lists...)
 }
 
-// results are the lists that the plan may make of one with rules of others. How
-// it is changed depends on whether it is in force by then, and with it where
-// among the others new rules land.
+// results returns the lists that the plan may produce from one that contains unmanaged rules. The
+// steps, and so the positions of new rules among the others, depend on whether the firewall is
+// active by then.
 func (c *check) results(has []proxmox.FirewallRule) [][]proxmox.FirewallRule {
 	own := c.planned.marker()
 	if before := c.state.marker(); !c.state.Rules.IsNull() && before != own {
-		// Another tag makes it another resource: this one's rules go first.
+		// A different tag replaces the resource, so the rules with the old tag are removed first.
 		has = slices.DeleteFunc(slices.Clone(has), before.has)
 	}
 	if !c.want.managed {
@@ -120,12 +119,12 @@ func (c *check) results(has []proxmox.FirewallRule) [][]proxmox.FirewallRule {
 	return lists
 }
 
-// shut is [definitions.shut] with what the resource itself configures.
+// shut is [definitions.shut] with only the resource's own definitions.
 func (c *check) shut(from netip.Addr, rules []proxmox.FirewallRule) string {
 	return c.defined().shut(from, rules)
 }
 
-// shut tells why a list of rules may lock out who comes from an address, or "".
+// shut returns the reason why a list of rules may block an address, or "".
 func (d definitions) shut(from netip.Addr, rules []proxmox.FirewallRule) string {
 	a, rules := approach{from: from, sets: d.sets, aliases: d.aliases}, d.expand(rules)
 	otherwise := d.options["policy_in"]
@@ -141,17 +140,17 @@ func (d definitions) shut(from netip.Addr, rules []proxmox.FirewallRule) string 
 	return ""
 }
 
-// approach is the provider on its way to a port of a node.
+// approach is a connection from the provider to a port of a node.
 type approach struct {
 	from           netip.Addr
 	port           int
 	macro, service string
 	sets           map[string]members
-	// aliases are by their names in lower case.
+	// aliases is keyed by lowercase name.
 	aliases map[string]string
 }
 
-// likelihood is whether something holds for the approach.
+// likelihood is the three-valued result of matching a connection.
 type likelihood int
 
 const (
@@ -160,8 +159,8 @@ const (
 	surely
 )
 
-// open reports whether the rules surely let it in. A security group that is left
-// among them may refuse it, and a name that is not known may mean anything.
+// open reports whether the rules definitely allow the connection. An unexpanded security group may
+// block it, and an unknown name may match anything.
 func (a approach) open(rules []proxmox.FirewallRule, policy string) bool {
 	for _, rule := range rules {
 		if !rule.Enabled || rule.Type != directionIn && rule.Type != directionGroup {
@@ -245,7 +244,7 @@ func (a approach) sender(end string) likelihood {
 	return best
 }
 
-// among reports whether a set holds the address, and none of its exceptions.
+// among returns whether the set contains the address and none of its exceptions do.
 func (a approach) among(set members) likelihood {
 	best, most := never, surely
 	for address, except := range set {

@@ -75,8 +75,7 @@ func TestLockout(t *testing.T) {
 	}
 }
 
-// TestLockoutOfTaggedPlans: what counts is the list that the plan makes, among
-// rules of others.
+// TestLockoutOfTaggedPlans checks the list that results from the plan, including unmanaged rules.
 func TestLockoutOfTaggedPlans(t *testing.T) {
 	t.Parallel()
 	const mine, before = " # [terraform:mine]", " # [terraform:before]"
@@ -121,7 +120,8 @@ func tagged(tag string) model {
 	return model{Ownership: types.StringValue(ownsTagged), Tag: types.StringValue(tag), Rules: types.ListValueMust(ruleType, nil)}
 }
 
-// TestLockoutOfManagement: PVE lets members of the set in after all rules.
+// TestLockoutOfManagement checks that PVE allows members of the management set only after all
+// rules.
 func TestLockoutOfManagement(t *testing.T) {
 	t.Parallel()
 	for text, open := range map[string]bool{
@@ -188,7 +188,7 @@ func TestMarker(t *testing.T) {
 	}
 }
 
-// TestOptionMoments: what allows less is early, what allows more late.
+// TestOptionMoments checks that restrictive changes are early and permissive ones late.
 func TestOptionMoments(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {

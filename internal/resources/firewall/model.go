@@ -18,13 +18,13 @@ import (
 
 var asObject = basetypes.ObjectAsOptions{}
 
-// The values of ownership.
+// Values of the ownership attribute.
 const (
 	ownsAll    = "exclusive"
 	ownsTagged = "tagged"
 )
 
-// model is the resource in the configuration, the plan and the state.
+// model is the resource's configuration, plan or state.
 type model struct {
 	ID         types.String `tfsdk:"id"`
 	Scope      types.Object `tfsdk:"scope"`
@@ -41,7 +41,7 @@ type model struct {
 	AcceptRisk types.Bool   `tfsdk:"accept_lockout_risk"`
 	Reapply    types.Bool   `tfsdk:"reapply"`
 
-	// whole is set for an import, which is about everything.
+	// whole is set for an import, which reads everything.
 	whole bool
 }
 
@@ -62,8 +62,8 @@ var (
 	membersType = types.SetType{ElemType: types.StringType}
 )
 
-// scope is what the firewall belongs to; not ok while that is not known, or
-// nothing or too much is named.
+// scope returns what the firewall belongs to. ok is false if that is unknown, or unless exactly one
+// scope attribute is set.
 func (m model) scope(ctx context.Context, diags *diag.Diagnostics) (scope proxmox.FirewallScope, ok bool) {
 	kind, known := m.kind(ctx, diags)
 	if kind == "" || !known {
@@ -86,8 +86,8 @@ func (m model) scope(ctx context.Context, diags *diag.Diagnostics) (scope proxmo
 	return scope, !diags.HasError()
 }
 
-// kind is the kind of the scope, and whether its name is known. It is "" while
-// the kind itself is not, or where not exactly one is named.
+// kind returns the kind of the scope and whether its value is known. The kind is "" if the scope is
+// unknown, or unless exactly one of its attributes is set.
 func (m model) kind(ctx context.Context, diags *diag.Diagnostics) (kind proxmox.FirewallKind, known bool) {
 	if m.Scope.IsNull() || m.Scope.IsUnknown() {
 		return "", false
@@ -111,7 +111,7 @@ func (m model) kind(ctx context.Context, diags *diag.Diagnostics) (kind proxmox.
 	return kind, known
 }
 
-// scopeObject is a scope as the state holds it.
+// scopeObject converts a scope to its state value.
 func scopeObject(scope proxmox.FirewallScope) types.Object {
 	values := map[string]attr.Value{
 		"vm": types.Int64Null(), "container": types.Int64Null(), "node": types.StringNull(),
@@ -130,7 +130,7 @@ func scopeObject(scope proxmox.FirewallScope) types.Object {
 	return types.ObjectValueMust(scopeTypes, values)
 }
 
-// marker is what marks the resource's own rules, "" where all are its own.
+// marker returns the marker of the resource's rules, or "" if it owns all rules.
 func (m model) marker() marker {
 	if m.Ownership.ValueString() != ownsTagged {
 		return ""
@@ -138,7 +138,7 @@ func (m model) marker() marker {
 	return marker(m.Tag.ValueString())
 }
 
-// identifier is the resource's id, by which it is imported, too.
+// identifier returns the resource's ID, which is also its import ID.
 func (m model) identifier(scope proxmox.FirewallScope) string {
 	if tag := m.marker(); tag != "" {
 		return scope.String() + ":" + string(tag)
@@ -146,27 +146,27 @@ func (m model) identifier(scope proxmox.FirewallScope) string {
 	return scope.String()
 }
 
-// ruleset is what a resource wants of a firewall, or has of it.
+// ruleset is the desired or actual content of a firewall, as far as a resource manages it.
 type ruleset struct {
-	// managed tells whether rules are a matter of the resource at all.
+	// managed reports whether the resource manages rules at all.
 	managed bool
 	rules   []proxmox.FirewallRule
-	// options are by PVE's names.
+	// options is keyed by PVE's option name.
 	options map[string]string
 	sets    map[string]members
 	aliases map[string]string
-	// comment is a security group's; comments are by their keys as configured, see [subjectOf].
+	// comment is a security group's comment. comments uses the configured keys; see [subjectOf].
 	comment  string
 	comments map[string]string
 }
 
-// members of an IP set: whether each is taken out of a larger one, by address.
+// members maps each address of an IP set to whether it is an exception (nomatch).
 type members map[string]bool
 
-// filterSet is the set of addresses that a network device may send from.
+// filterSet is the name prefix of the set of a network device's allowed source addresses.
 const filterSet = "ipfilter-"
 
-// ruleset reads the model, in the plain spelling. What is null or unknown is left out.
+// ruleset converts the model to a normalized ruleset, omitting null and unknown values.
 func (m model) ruleset() ruleset {
 	want := ruleset{
 		managed: !m.Rules.IsNull(), options: map[string]string{},
@@ -197,7 +197,7 @@ func (m model) ruleset() ruleset {
 	return want
 }
 
-// knownTexts are the elements of a map of texts that are neither null nor unknown.
+// knownTexts returns the elements of a string map that are neither null nor unknown.
 func knownTexts(m types.Map) map[string]string {
 	texts := map[string]string{}
 	for key, value := range m.Elements() {
@@ -217,7 +217,7 @@ func (m model) ruleModels() []ruleModel {
 	return found
 }
 
-// membersOf reads a set; "!" before an address takes it out of a larger one.
+// membersOf converts a set value. A "!" before an address marks an exception.
 func membersOf(value attr.Value) members {
 	found := members{}
 	for _, text := range textsOf(value) {
@@ -227,7 +227,7 @@ func membersOf(value attr.Value) members {
 	return found
 }
 
-// textsOf are the texts of a set that are known.
+// textsOf returns the known elements of a string set.
 func textsOf(value attr.Value) []string {
 	set, _ := value.(types.Set)
 	var texts []string
@@ -239,9 +239,8 @@ func textsOf(value attr.Value) []string {
 	return texts
 }
 
-// take puts into the model what a firewall has, as far as the model has such
-// attributes: of the options those that are not null, and the sets and aliases
-// by their names. What is still as the model had it stays as it is spelled there.
+// take copies a firewall's actual content into the attributes that the model manages: options that
+// are not null, and sets and aliases by name. Unchanged values keep their spelling.
 func (m *model) take(had, has ruleset) {
 	if has.managed && !slices.Equal(had.rules, has.rules) {
 		m.takeRules(had.rules, has.rules)
@@ -268,7 +267,7 @@ func (m *model) take(had, has ruleset) {
 	}
 }
 
-// renewed is a map of what there is, where what has not changed stays as it is spelled.
+// renewed returns a map of the actual values, in which unchanged values keep their spelling.
 func renewed[T any](of attr.Type, m types.Map, had, has map[string]T, value func(T) attr.Value, same func(a, b T) bool) types.Map {
 	if maps.EqualFunc(had, has, same) {
 		return m
@@ -283,7 +282,7 @@ func renewed[T any](of attr.Type, m types.Map, had, has map[string]T, value func
 	return types.MapValueMust(of, values)
 }
 
-// takeRules keeps rules that there still are as they are spelled.
+// takeRules copies the actual rules into the model. Unchanged rules keep their spelling.
 func (m *model) takeRules(had, has []proxmox.FirewallRule) {
 	spelled, values := m.Rules.Elements(), make([]attr.Value, len(has))
 	before := positions(had)
@@ -297,7 +296,7 @@ func (m *model) takeRules(had, has []proxmox.FirewallRule) {
 	m.Rules = types.ListValueMust(ruleType, values)
 }
 
-// takeOptions reads those options that are a matter of the model.
+// takeOptions copies the actual values of the options that the model manages.
 func (m *model) takeOptions(has map[string]string) {
 	values := m.Options.Attributes()
 	for _, o := range options {
@@ -312,7 +311,7 @@ func textValue(text string) attr.Value { return types.StringValue(text) }
 
 func sameText(a, b string) bool { return a == b }
 
-// value is a set as it is configured.
+// value converts the set to its attribute value.
 func (m members) value() attr.Value {
 	found := make([]attr.Value, 0, len(m))
 	for address, except := range m {
@@ -324,8 +323,8 @@ func (m members) value() attr.Value {
 	return types.SetValueMust(types.StringType, found)
 }
 
-// byKind are the ordinary sets, and by their slot those that tell from which addresses
-// a network device may send.
+// byKind splits the sets into ordinary ones and the source filters of network devices, keyed by
+// slot.
 func (r ruleset) byKind() (ordinary, filters map[string]members) {
 	ordinary, filters = map[string]members{}, map[string]members{}
 	for name, set := range r.sets {
@@ -338,7 +337,7 @@ func (r ruleset) byKind() (ordinary, filters map[string]members) {
 	return ordinary, filters
 }
 
-// all makes the model speak of everything, for an import.
+// all makes the model manage every attribute, for an import.
 func (m *model) all() {
 	m.whole = true
 	m.Options = noOptions
@@ -349,7 +348,7 @@ func (m *model) all() {
 	m.Spoofing = types.MapValueMust(membersType, nil)
 }
 
-// trim takes out of an imported model what the firewall has not.
+// trim sets the empty attributes of an imported model to null.
 func (m *model) trim() {
 	if none(m.Options.Attributes()) {
 		m.Options = types.ObjectNull(optionTypes)
@@ -364,8 +363,7 @@ func (m *model) trim() {
 	}
 }
 
-// expect makes the model speak of names that were to go and stayed, so that a plan
-// removes them.
+// expect adds names that could not be removed to the model, so that the next plan removes them.
 func (m *model) expect(ctx context.Context, names []proxmox.FirewallName) {
 	for _, name := range names {
 		nic, filters := strings.CutPrefix(name.Name, filterSet)
@@ -389,8 +387,7 @@ func withElement(ctx context.Context, m types.Map, key string, value attr.Value)
 	return types.MapValueMust(value.Type(ctx), elements)
 }
 
-// unlessEmpty makes null again what [model.expect] made the model speak of, where there
-// is nothing any more.
+// unlessEmpty resets to null the maps that [model.expect] added, if they are now empty.
 func (m *model) unlessEmpty(before model) {
 	for each, was := range map[*types.Map]types.Map{&m.IPSets: before.IPSets, &m.Aliases: before.Aliases, &m.Spoofing: before.Spoofing} {
 		if was.IsNull() && len(each.Elements()) == 0 {
@@ -408,11 +405,11 @@ func none(values map[string]attr.Value) bool {
 	return true
 }
 
-// names are the names of sets that the model has.
+// names returns the sorted names of the sets.
 func (r ruleset) names() []string { return slices.Sorted(maps.Keys(r.sets)) }
 
-// equal reports whether a firewall has what is wanted of it. Options and a comment
-// that are not wanted do not count.
+// equal reports whether the actual ruleset matches want. Options and a group comment that want does
+// not set are ignored.
 func (r ruleset) equal(want ruleset) bool {
 	for key, value := range want.options {
 		if r.options[key] != value {

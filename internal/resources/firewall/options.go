@@ -22,17 +22,17 @@ const (
 
 // option is one option of PVE's firewall.
 type option struct {
-	// name is the attribute's, key PVE's.
+	// name is the attribute name, key is PVE's option name.
 	name, key string
 	kind      valueKind
 	scopes    []proxmox.FirewallKind
 	// usual is PVE's default.
 	usual string
-	// closed is the value of a truth with which less is allowed, "" where it
-	// makes no difference. policy marks what decides after all rules.
+	// closed is the more restrictive value of a boolean option, or "" if neither is. policy marks
+	// options that decide after all rules.
 	closed string
 	policy bool
-	// words are the values of a text, least and most the bounds of a number.
+	// words are the valid values of a string; least and most are the limits of a number.
 	words       []string
 	least, most int64
 	about       string
@@ -47,10 +47,10 @@ var (
 	policies   = []string{"ACCEPT", "REJECT", "DROP"}
 )
 
-// keyEnable is PVE's name of the switch of a firewall.
+// keyEnable is the PVE option that enables a firewall.
 const keyEnable = "enable"
 
-// options are PVE's, from its API schema.
+// options lists PVE's firewall options, taken from its API schema.
 var options = []option{
 	{name: "enabled", key: keyEnable, scopes: everywhere, about: "Whether the firewall is enabled. A guest's firewall takes effect only if the cluster's is enabled too, and only on network devices with `firewall = " +
 		"true`. Defaults to `false` for guests and the cluster, and to `true` for nodes."},
@@ -66,7 +66,7 @@ var options = []option{
 	{name: "log_level_out", key: "log_level_out", kind: text, scopes: slices.Concat(guests, nodes), words: logLevels, about: "The log level for outgoing traffic that the policy blocks."},
 	{name: "log_level_forward", key: "log_level_forward", kind: text, scopes: nodes, words: logLevels, about: "The log level for forwarded traffic that the policy blocks."},
 	{name: "no_smurfs", key: "nosmurfs", scopes: nodes, usual: "1", closed: "1", about: "Whether to drop packets with a broadcast source address (SMURFS filter). Defaults to `true`."},
-	{name: "smurf_log_level", key: "smurf_log_level", kind: text, scopes: nodes, words: logLevels, about: "The log level of the TCP flags filter."},
+	{name: "smurf_log_level", key: "smurf_log_level", kind: text, scopes: nodes, words: logLevels, about: "The log level of the SMURFS filter."},
 	{name: "tcp_flags", key: "tcpflags", scopes: nodes, usual: "0", closed: "1", about: "Whether to drop packets with illegal combinations of TCP flags. Defaults to `false`."},
 	{name: "tcp_flags_log_level", key: "tcp_flags_log_level", kind: text, scopes: nodes, words: logLevels, about: "The log level of the TCP flags filter."},
 	{name: "conntrack_max", key: "nf_conntrack_max", kind: number, scopes: nodes, least: 32768, about: "The maximum number of tracked connections. Defaults to `262144`."},
@@ -83,7 +83,7 @@ var options = []option{
 	{name: "log_rate_limit", key: "log_ratelimit", kind: text, scopes: cluster, about: "The rate limit of the firewall log, in Proxmox VE's format, such as `enable=1,rate=2/second,burst=5`."},
 }
 
-// optionTypes are the types of the options' attributes.
+// optionTypes maps each option's attribute name to its type.
 var optionTypes = func() map[string]attr.Type {
 	found := make(map[string]attr.Type, len(options))
 	for _, o := range options {
@@ -92,7 +92,7 @@ var optionTypes = func() map[string]attr.Type {
 	return found
 }()
 
-// noOptions speak of none.
+// noOptions is the options object with every option null.
 var noOptions = func() types.Object {
 	values := make(map[string]attr.Value, len(options))
 	for _, o := range options {
@@ -112,7 +112,7 @@ func (o option) attributeType() attr.Type {
 	return types.StringType
 }
 
-// pve writes an attribute as PVE takes it; "" is null.
+// pve converts an attribute value to PVE's format. Null becomes "".
 func (o option) pve(value attr.Value) string {
 	if value == nil || value.IsNull() || value.IsUnknown() {
 		return ""
@@ -131,8 +131,8 @@ func (o option) pve(value attr.Value) string {
 	return ""
 }
 
-// attribute reads what PVE has; "" is null. The cluster's firewall can be on
-// until a time, which is what PVE then writes instead of a 1.
+// attribute converts PVE's value to an attribute value. "" becomes null. The cluster's firewall can
+// be enabled until a given time, which PVE then stores instead of 1.
 func (o option) attribute(value string) attr.Value {
 	switch o.kind {
 	case truth:
@@ -154,7 +154,7 @@ func (o option) attribute(value string) attr.Value {
 	return types.StringValue(value)
 }
 
-// optionOf finds an option by PVE's name.
+// optionOf returns the option with the given PVE name.
 func optionOf(key string) option {
 	for _, o := range options {
 		if o.key == key {
@@ -164,7 +164,7 @@ func optionOf(key string) option {
 	return option{key: key}
 }
 
-// inForce reports whether a firewall with these options is in force.
+// inForce reports whether a firewall with these options is active.
 func inForce(kind proxmox.FirewallKind, values map[string]string) bool {
 	switch value := values[keyEnable]; {
 	case kind == proxmox.FirewallGroup:
@@ -176,22 +176,21 @@ func inForce(kind proxmox.FirewallKind, values map[string]string) bool {
 	}
 }
 
-// moment is when an option is to change beside the rules.
+// moment is the phase of an update in which a change is applied, relative to the rules.
 type moment int
 
 const (
-	// early is for what allows less, turning for what decides after the rules,
-	// late for what allows more.
+	// early is for changes that allow less, turning for those that decide after the rules, and late
+	// for those that allow more.
 	early moment = iota
 	turning
 	late
 )
 
-// always are all moments.
+// always lists all phases.
 var always = []moment{early, turning, late}
 
-// moment tells when an option is to be changed from one value to another; ""
-// is PVE's default.
+// moment returns the phase in which to change the option to a value. "" is PVE's default.
 func (o option) moment(value string) moment {
 	value = cmp.Or(value, o.usual)
 	switch {
@@ -203,5 +202,5 @@ func (o option) moment(value string) moment {
 	return late
 }
 
-// in reports whether there is such an option of a kind of firewall.
+// in reports whether the option exists for a kind of firewall.
 func (o option) in(kind proxmox.FirewallKind) bool { return slices.Contains(o.scopes, kind) }

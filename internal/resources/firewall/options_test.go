@@ -11,7 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// parameter is what PVE's schema says of an option.
+// parameter is an option in PVE's API schema.
 type parameter struct {
 	Type    string   `json:"type"`
 	Enum    []string `json:"enum"`
@@ -19,8 +19,8 @@ type parameter struct {
 	Maximum *int64   `json:"maximum"`
 }
 
-// TestOptionsArePVEs holds the table against PVE's own schema: no option is missing, and
-// bounds and words are PVE's.
+// TestOptionsArePVEs compares the table with PVE's API schema: no option is missing, and limits and
+// enum values match.
 func TestOptionsArePVEs(t *testing.T) {
 	t.Parallel()
 	paths := map[string]proxmox.FirewallKind{
@@ -59,7 +59,7 @@ func compare(t *testing.T, name string, o option, kind proxmox.FirewallKind, p p
 	}
 }
 
-// bound is a bound as the table has it: 0 is none.
+// bound formats a limit as the table stores it: 0 means none.
 func bound(n *int64) string {
 	if n == nil {
 		return "0"

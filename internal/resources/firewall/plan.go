@@ -15,12 +15,12 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// SpareConfig leaves a generated configuration as it is: the state of a firewall holds
-// nothing that needs no saying.
+// SpareConfig leaves a generated configuration unchanged, because a firewall's state contains no
+// redundant values.
 func (r *Resource) SpareConfig(context.Context, *tfsdk.State, *diag.Diagnostics) {}
 
-// ModifyPlan plans what is configured, and checks what can be known before anything is
-// changed. A plan that changes nothing makes no call.
+// ModifyPlan plans the configured values and runs the checks that are possible before apply. An
+// empty plan makes no API call.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if req.Plan.Raw.IsNull() {
 		r.MayChange(ctx, req, resp)
@@ -65,16 +65,16 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	c.run(ctx, r.Data, d.state == nil)
 }
 
-// draft is a plan being made: first it is the configuration.
+// draft is a plan under construction. It starts as a copy of the configuration.
 type draft struct {
-	// plan and state are attributes by their names; a new resource has no state.
+	// plan and state are keyed by attribute name. A new resource has no state.
 	plan, state map[string]tftypes.Value
-	// wanted is the configuration, before is what the resource had a hand in.
+	// wanted is the configuration; before is the part of the state that the resource manages.
 	wanted, before model
 	diags          *diag.Diagnostics
 }
 
-// fields are the attributes of an object, nil where it is null or not known.
+// fields returns the attributes of an object, or nil if it is null or unknown.
 func fields(object tftypes.Value) map[string]tftypes.Value {
 	var all map[string]tftypes.Value
 	if object.IsNull() || object.As(&all) != nil {
@@ -83,12 +83,12 @@ func fields(object tftypes.Value) map[string]tftypes.Value {
 	return maps.Clone(all)
 }
 
-// changes reports whether the plan is anything but the state.
+// changes reports whether the plan differs from the state.
 func (d *draft) changes() bool {
 	return d.state == nil || !maps.EqualFunc(d.plan, d.state, tftypes.Value.Equal)
 }
 
-// keepInherited leaves as it is what an import found and nobody has configured.
+// keepInherited keeps the imported values that have never been configured.
 func (d *draft) keepInherited(names []string) {
 	d.before = d.before.without(names)
 	for _, name := range names {
@@ -111,8 +111,8 @@ func (d *draft) keepInherited(names []string) {
 	}
 }
 
-// settle completes the plan and returns what it wants. What means the same as in the
-// state stays as it is spelled there.
+// settle completes the plan and returns the desired ruleset. Values that are equivalent to those in
+// the state keep the state's spelling.
 func (d *draft) settle(ctx context.Context) ruleset {
 	want, was := d.wanted.ruleset(), d.before.ruleset()
 	d.plan["id"] = tftypes.NewValue(tftypes.String, tftypes.UnknownValue)
@@ -138,7 +138,7 @@ func (d *draft) settle(ctx context.Context) ruleset {
 			d.plan[name] = d.state[name]
 		}
 	}
-	// Earlier releases filled in what was not configured.
+	// Earlier releases stored defaults for unconfigured attributes.
 	if d.plan["ownership"].IsNull() && d.before.Ownership.ValueString() == ownsAll {
 		d.plan["ownership"] = d.state["ownership"]
 	}
@@ -148,7 +148,7 @@ func (d *draft) settle(ctx context.Context) ruleset {
 	return want
 }
 
-// keepEnabled leaves true what an earlier release filled in of the rules that stay.
+// keepEnabled keeps the enabled = true that an earlier release stored for unchanged rules.
 func (d *draft) keepEnabled(want, was []proxmox.FirewallRule) {
 	var rules, before []tftypes.Value
 	if d.plan["rules"].As(&rules) != nil || d.state["rules"].As(&before) != nil || len(rules) != len(want) {

@@ -12,7 +12,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestNode: of a node's firewall the plan warns where it may lock the provider out.
+// TestNode checks a node's firewall, and that the plan warns if it may lock the provider out.
 func TestNode(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -54,9 +54,8 @@ func TestNode(t *testing.T) {
 	wantOptions(t, lab.Hand, at, map[string]string{})
 }
 
-// TestCluster: its firewall is not switched on where that is seen to lock the
-// provider out, beside rules made by hand too: what the plan makes of the list
-// counts.
+// TestCluster checks that the cluster's firewall is not enabled if that would lock the provider
+// out. The check uses the resulting list, including manually created rules.
 func TestCluster(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -99,8 +98,8 @@ func TestCluster(t *testing.T) {
 	wantOptions(t, lab.Hand, at, map[string]string{})
 }
 
-// TestGroup: a security group goes with the resource that made it, as long as
-// nobody else has rules in it; one that is gone is made again.
+// TestGroup checks that a security group is deleted with the resource that created it unless it
+// contains other rules, and is recreated if it is gone.
 func TestGroup(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -137,7 +136,7 @@ func TestGroup(t *testing.T) {
 	}
 	byHand(t, lab.Hand, http.MethodDelete, at+"/0", nil)
 
-	// One that was there before stays, too, and keeps the comment that nobody configured.
+	// A group that already existed is kept too, with its unconfigured comment.
 	byHand(t, lab.Hand, http.MethodPost, "/cluster/firewall/groups", byhand.Params{"group": "web", "rename": "web", "comment": "two"})
 	apply(t, firewall, config(nil, "80"))
 	if comments() != "[two]" {
@@ -159,8 +158,8 @@ func TestGroup(t *testing.T) {
 	wantEmpty(t, lab, imported, shares(group, object{"comment": "two"}))
 }
 
-// TestBrokenGroup: a security group whose rules could not be written is not left
-// behind, where nobody would know that it was made here.
+// TestBrokenGroup checks that a new security group whose rules could not be written is not left
+// behind untracked.
 func TestBrokenGroup(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)

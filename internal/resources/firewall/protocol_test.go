@@ -21,7 +21,7 @@ func newLab(t *testing.T) *protocol.Lab {
 
 func uidOf(vmid int) string { return fmt.Sprintf("4b0f2c9a-5f5e-4f55-9a9b-%012d", vmid) }
 
-// ours makes a VM on pve2 that carries the provider's marker.
+// ours creates a VM on pve2 with the provider's marker.
 func ours(t testing.TB, lab *protocol.Lab, vmid int, net0 string) {
 	t.Helper()
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve2", vmid, byhand.Params{
@@ -29,7 +29,7 @@ func ours(t testing.TB, lab *protocol.Lab, vmid int, net0 string) {
 	}))
 }
 
-// at is the path of a VM's firewall.
+// at returns the API path of a VM's firewall.
 func at(vmid int) string { return fmt.Sprintf("/nodes/pve2/qemu/%d/firewall", vmid) }
 
 func of(vmid int, attributes object) object {
@@ -44,21 +44,21 @@ func shares(scope, attributes object) object {
 	return config
 }
 
-// allow is a rule that accepts what comes in.
+// allow returns a rule that accepts incoming traffic.
 func allow(attributes object) object {
 	rule := object{"direction": "in", "action": "ACCEPT"}
 	maps.Copy(rule, attributes)
 	return rule
 }
 
-// port is a rule that accepts a TCP port, or ports.
+// port returns a rule that accepts one or more TCP ports.
 func port(ports string, attributes object) object {
 	rule := allow(object{"protocol": "tcp", "destination_port": ports})
 	maps.Copy(rule, attributes)
 	return rule
 }
 
-// apply wants nothing to be said.
+// apply applies a configuration and expects no diagnostics.
 func apply(t *testing.T, r *protocol.Resource, config object) {
 	t.Helper()
 	if diagnostics := r.Apply(t, config); len(diagnostics) != 0 {
@@ -66,15 +66,14 @@ func apply(t *testing.T, r *protocol.Resource, config object) {
 	}
 }
 
-// wantEmpty refreshes in another run, and wants a plan that changes nothing.
+// wantEmpty refreshes in a new run and expects an empty plan.
 func wantEmpty(t *testing.T, lab *protocol.Lab, r *protocol.Resource, config object) {
 	t.Helper()
 	lab.NextRun(t)
 	r.WantEmpty(t, config)
 }
 
-// wantRefused wants these words, no change of a firewall, and nothing new in the
-// state.
+// wantRefused expects an apply to fail with these words, without changing a firewall or the state.
 func wantRefused(t *testing.T, lab *protocol.Lab, r *protocol.Resource, config object, words ...string) {
 	t.Helper()
 	before, state := lab.Counters().Snapshot(), fmt.Sprint(r.State)
@@ -88,7 +87,7 @@ func wantRefused(t *testing.T, lab *protocol.Lab, r *protocol.Resource, config o
 	}
 }
 
-// TestGuest goes once through everything that a guest's firewall has.
+// TestGuest covers every feature of a guest's firewall.
 func TestGuest(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -126,7 +125,7 @@ func TestGuest(t *testing.T) {
 	}
 	wantEmpty(t, lab, firewall, after)
 
-	// Another order, another policy and a lost member are drift, and put back.
+	// A different order, a different policy and a missing member are drift, and are reverted.
 	byHand(t, lab.Hand, http.MethodPut, at(20000)+"/rules/1", byhand.Params{"moveto": 0})
 	byHand(t, lab.Hand, http.MethodPut, at(20000)+"/options", byhand.Params{"policy_in": "ACCEPT"})
 	byHand(t, lab.Hand, http.MethodDelete, at(20000)+"/ipset/admins/10.0.9.66", nil)
@@ -160,7 +159,7 @@ func sorted(texts []string) []string {
 	return texts
 }
 
-// TestContainer has its marker in its description, too.
+// TestContainer checks a container, whose marker is also in its description.
 func TestContainer(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -186,8 +185,8 @@ func TestContainer(t *testing.T) {
 	wantOptions(t, lab.Hand, at, map[string]string{})
 }
 
-// TestStrangers: guests that are not the provider's own are left alone, also where
-// one has taken the id of a guest of ours.
+// TestStrangers checks that unmanaged guests are left alone, even one that has taken the VMID of a
+// managed guest.
 func TestStrangers(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -230,8 +229,8 @@ func TestStrangers(t *testing.T) {
 	wantOptions(t, lab.Hand, at(20000), theirs)
 }
 
-// TestGoneGuest has taken its firewall with it: the state follows, and nothing is
-// left to destroy.
+// TestGoneGuest checks that the firewall of a deleted guest is removed from the state, and that
+// destroying it succeeds.
 func TestGoneGuest(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -248,8 +247,8 @@ func TestGoneGuest(t *testing.T) {
 	}
 }
 
-// TestNodeAway: a guest's firewall is the cluster's file, which any node tells of;
-// where none does, the state stays.
+// TestNodeAway checks that any online node can serve a guest's firewall, and that the state is kept
+// if none can.
 func TestNodeAway(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -271,7 +270,7 @@ func TestNodeAway(t *testing.T) {
 	}
 }
 
-// TestPlansTell: what a plan tells beforehand of rules, macros and devices.
+// TestPlansTell checks the plan's diagnostics about rules, macros and network devices.
 func TestPlansTell(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -312,8 +311,8 @@ func TestPlansTell(t *testing.T) {
 	diagnostics.Warnings().Says(t, "check the macros of the rules", "no answer")
 }
 
-// TestBrokenFirewall: where a call fails for good, it is told, and the next apply
-// goes on from what is there.
+// TestBrokenFirewall checks that a permanently failing call is reported, and that the next apply
+// continues from the current state.
 func TestBrokenFirewall(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string]pvelab.Fault{

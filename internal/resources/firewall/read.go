@@ -13,9 +13,9 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// Read refreshes the state: one call for the rules, one for the options, and one
-// for each set and for the aliases where there are any. That a guest is gone is
-// looked into only where its firewall is not as it was.
+// Read refreshes the state with one call for the rules, one for the options, one for each set, and
+// one for the aliases if there are any. It checks whether the guest is gone only if the firewall
+// has drifted.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	state := tfbase.Get[model](ctx, req.State, &resp.Diagnostics)
 	j := r.job(ctx, state, &resp.Diagnostics)
@@ -26,7 +26,8 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	defer cancel()
 
 	j.recall(ctx, req.Private)
-	// Also where it turns out to be gone: a CLI that keeps no identity gave none.
+	// Set the identity even if the resource turns out to be gone: a CLI without identity support
+	// sent none.
 	j.setIdentity(ctx, state.identifier(j.scope), resp.Identity)
 	imported, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateImported, &resp.Diagnostics)
 	if imported {
@@ -67,11 +68,11 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	tfbase.SetPrivate(ctx, resp.Private, privateImported, false, &resp.Diagnostics)
 }
 
-// errNoGroup says that a security group is gone.
-var errNoGroup = errors.New("the security group does not exist any more")
+// errNoGroup means that a security group was deleted.
+var errNoGroup = errors.New("the security group no longer exists")
 
-// lost reports whether an error means that there is nothing left to care for,
-// and whether what is there now is a stranger's.
+// lost reports whether an error means that the firewall's guest or group is gone, and whether an
+// unmanaged guest now has the VMID.
 func lost(err error) (gone, stranger bool) {
 	var refusal *proxmox.OwnershipError
 	switch {
@@ -90,8 +91,8 @@ func isLost(err error) bool {
 	return gone
 }
 
-// has is what the firewall has of what the state speaks of, or with an import
-// all of it.
+// has returns the actual content of the parts of the firewall that the state covers or, for an
+// import, of all parts.
 func (j *job) has(ctx context.Context, all bool) (ruleset, error) {
 	if err := j.whereabouts(ctx, all); err != nil {
 		return ruleset{}, err
@@ -108,7 +109,7 @@ func (j *job) has(ctx context.Context, all bool) (ruleset, error) {
 		return j.cur.group, err
 	})
 	if apierrors.IsUnavailable(err) && j.scope.OfGuest() {
-		// The node is away, but the file is the cluster's.
+		// The node is down, but the firewall file is cluster-wide.
 		err = sequence(ctx, j.elsewhere, j.read)
 	}
 	if err != nil {
@@ -122,7 +123,8 @@ func (j *job) has(ctx context.Context, all bool) (ruleset, error) {
 		has.comments = j.cur.allComments(setComments)
 	}
 	if j.scope.OfGuest() && !all && !has.equal(j.want) {
-		// It may be another guest's. What cannot be told now is left to the gate.
+		// The firewall may belong to another guest now. If that cannot be determined here, the gate
+		// checks it later.
 		if err := j.known(ctx); isLost(err) {
 			return has, err
 		}
@@ -130,7 +132,7 @@ func (j *job) has(ctx context.Context, all bool) (ruleset, error) {
 	return has, nil
 }
 
-// whereabouts finds a node to ask about a guest's firewall.
+// whereabouts picks the node from which to read a guest's firewall.
 func (j *job) whereabouts(ctx context.Context, anew bool) error {
 	if !j.scope.OfGuest() || j.scope.Node != "" && !anew {
 		return nil
@@ -146,7 +148,7 @@ func (j *job) whereabouts(ctx context.Context, anew bool) error {
 	return j.known(ctx)
 }
 
-// elsewhere finds a node that is online: any can tell of a guest's firewall.
+// elsewhere switches to another online node. Any node can serve a guest's firewall.
 func (j *job) elsewhere(ctx context.Context) error {
 	nodes, err := j.client.View.Nodes(ctx)
 	if err != nil {
@@ -161,7 +163,7 @@ func (j *job) elsewhere(ctx context.Context) error {
 	return errors.New("no other node is online")
 }
 
-// wantAll makes the job one about all that the firewall has. It returns the comments of the sets.
+// wantAll extends the job to everything in the firewall. It returns the comments of the sets.
 func (j *job) wantAll(ctx context.Context) (sets map[string]string, err error) {
 	j.want = ruleset{managed: true, sets: map[string]members{}, aliases: map[string]string{}}
 	if j.scope.Kind == proxmox.FirewallGroup || j.scope.Kind == proxmox.FirewallNode {
@@ -182,7 +184,7 @@ func (j *job) wantAll(ctx context.Context) (sets map[string]string, err error) {
 	return sets, nil
 }
 
-// found is what was read, of what the job is about.
+// found returns the parts that the job manages, as they were read.
 func (j *job) found() ruleset {
 	has := ruleset{
 		managed: j.want.managed, rules: j.owned(j.cur.rules.Rules), options: map[string]string{},

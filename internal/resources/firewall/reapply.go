@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 )
 
-// guestID is the id of the guest in the state, 0 for none.
+// guestID returns the VMID in the state, or 0 if there is none.
 func (d *draft) guestID(ctx context.Context) int {
 	scope := fields(d.state["scope"])
 	for _, kind := range []string{"vm", "container"} {
@@ -23,15 +23,17 @@ func (d *draft) guestID(ctx context.Context) int {
 	return 0
 }
 
-// planReapply plans an update for a guest that is replaced, see [tfbase.Reapply]. Beside a
-// known change the attribute stays null, which holds at apply in whatever order that goes.
+// planReapply plans an update because the guest is being replaced; see [tfbase.Reapply]. If the
+// plan already has a known change, the attribute stays null, which is valid whatever the order of
+// the apply.
 func (d *draft) planReapply(config tftypes.Value) {
 	if !d.changes() || !config.IsFullyKnown() {
 		d.plan["reapply"] = tftypes.NewValue(tftypes.Bool, tftypes.UnknownValue)
 	}
 }
 
-// noteDestroyed keeps the plan of the guest's destruction from warning of this firewall.
+// noteDestroyed records that the firewall is being destroyed, so that the guest's destroy plan does
+// not warn about it.
 func (r *Resource) noteDestroyed(ctx context.Context, req resource.ModifyPlanRequest, diags *diag.Diagnostics) {
 	var state model
 	diags.Append(req.State.GetAttribute(ctx, path.Root("scope"), &state.Scope)...)
@@ -45,8 +47,8 @@ func (r *Resource) noteDestroyed(ctx context.Context, req resource.ModifyPlanReq
 	}
 }
 
-// followGuest turns the job to the guest that has replaced the one in the state. Nothing of
-// that one's firewall is left, so all that is planned is written, also what an import found.
+// followGuest points the job at the guest that replaced the one in the state. The old firewall is
+// gone, so everything in the plan is written, including imported values.
 func (j *job) followGuest(ctx context.Context, planned model) error {
 	old := j.guest.UID
 	if err := j.identify(ctx); err != nil || j.guest.UID == old {

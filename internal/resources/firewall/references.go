@@ -14,7 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// defines are the names that a ruleset makes in a scope, sorted.
+// defines returns the sorted names that a ruleset defines in a scope.
 func (r ruleset) defines(scope proxmox.FirewallScope) []proxmox.FirewallName {
 	where := proxmox.NameOfCluster
 	if scope.OfGuest() {
@@ -30,7 +30,7 @@ func (r ruleset) defines(scope proxmox.FirewallScope) []proxmox.FirewallName {
 	return names
 }
 
-// mentions are what the rules and sets of a ruleset name.
+// mentions returns the names that the rules and sets of a ruleset refer to.
 func (r ruleset) mentions() []proxmox.FirewallName {
 	var names []proxmox.FirewallName
 	for _, rule := range r.rules {
@@ -46,9 +46,9 @@ func (r ruleset) mentions() []proxmox.FirewallName {
 	return names
 }
 
-// missing are the names that a firewall would use in vain: neither it makes them, nor
-// is there one that stays. The token may not be allowed to see that; then it is PVE
-// that tells.
+// missing returns the names that the firewall refers to but that will not exist: it does not define
+// them, and no existing definition remains. If the token cannot list the names, the check is left
+// to PVE.
 func missing(ctx context.Context, client *proxmox.Client, scope proxmox.FirewallScope, want, was ruleset) ([]proxmox.FirewallName, error) {
 	open := slices.DeleteFunc(want.mentions(), proxmox.IndexNames(want.defines(scope)).Has)
 	if len(open) == 0 {
@@ -62,9 +62,8 @@ func missing(ctx context.Context, client *proxmox.Client, scope proxmox.Firewall
 	return slices.DeleteFunc(open, proxmox.IndexNames(there).Has), err
 }
 
-// checkNames refuses rules that name what will not be there, before anything is
-// changed: PVE refuses such a rule when its turn comes, and of a security group it says
-// nothing at all.
+// checkNames rejects references to names that will not exist, before anything is changed. PVE
+// rejects such a rule only when it is written, and does not report a missing security group at all.
 func (j *job) checkNames(ctx context.Context) error {
 	names, err := missing(ctx, j.client, j.scope, j.want, j.was)
 	if err != nil || len(names) == 0 {
@@ -73,7 +72,7 @@ func (j *job) checkNames(ctx context.Context) error {
 	return missingError(names)
 }
 
-// missingError says that rules or IP sets name what will not be there.
+// missingError means that rules or IP sets refer to names that will not exist.
 type missingError []proxmox.FirewallName
 
 func (e missingError) Error() string {
@@ -94,13 +93,13 @@ func join(names []proxmox.FirewallName) string {
 	return strings.Join(texts, " and ")
 }
 
-// removed are the IP sets and aliases that the plan takes away.
+// removed returns the IP sets and aliases that the plan removes.
 func (c *check) removed(was ruleset) []proxmox.FirewallName {
 	return slices.DeleteFunc(was.defines(c.scope), proxmox.IndexNames(c.want.defines(c.scope)).Has)
 }
 
-// names refuses rules that name what the same plan takes away. Whatever else is missing
-// may be made by then.
+// names rejects rules that refer to names that the same plan removes. Other missing names may be
+// created before the apply.
 func (c *check) names(ctx context.Context) {
 	was := c.state.ruleset()
 	gone := proxmox.IndexNames(c.removed(was))
@@ -119,7 +118,7 @@ func (c *check) names(ctx context.Context) {
 	}
 }
 
-// keep warns of what stays because others name it, and remembers it for the next plan.
+// keep warns that a name is kept because others use it, and records it for the next plan.
 func (j *job) keep(name proxmox.FirewallName, users []string) {
 	j.kept = append(j.kept, name)
 	then := "The next apply deletes it, once they no longer use it."

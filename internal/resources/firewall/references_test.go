@@ -8,13 +8,13 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 )
 
-// drops is a rule that refuses what comes in from somewhere.
+// drops returns a rule that drops incoming traffic from a source.
 func drops(source string) object {
 	return object{"direction": "in", "action": "DROP", "source": source}
 }
 
-// TestRulesNameWhatIsNot: a rule that names what is not there is refused before
-// anything is changed, and one that names what the same plan removes in the plan.
+// TestRulesNameWhatIsNot checks that a reference to a missing name is rejected before any change,
+// and a reference to a name that the same plan removes is rejected in the plan.
 func TestRulesNameWhatIsNot(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -37,7 +37,7 @@ func TestRulesNameWhatIsNot(t *testing.T) {
 	}
 	diagnostics.Errors().Says(t, "rules still refer to it", "the IP set blocked")
 
-	// What the cluster has is good for all.
+	// The cluster's names are valid in every scope.
 	byHand(t, lab.Hand, http.MethodPost, "/cluster/firewall/ipset", byhand.Params{"name": "blocked"})
 	byHand(t, lab.Hand, http.MethodPost, "/cluster/firewall/aliases", byhand.Params{"name": "Lan", "cidr": "10.0.0.0/8"})
 	byHand(t, lab.Hand, http.MethodPost, "/cluster/firewall/groups", byhand.Params{"group": "web"})
@@ -46,8 +46,7 @@ func TestRulesNameWhatIsNot(t *testing.T) {
 	wantEmpty(t, lab, firewall, after)
 }
 
-// TestNamesInUseStay: what rules of others name is not taken from under them. It goes
-// when they no longer do.
+// TestNamesInUseStay checks that a name is kept while other rules use it, and removed afterwards.
 func TestNamesInUseStay(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -89,7 +88,7 @@ func TestNamesInUseStay(t *testing.T) {
 	wantEmpty(t, lab, shared, none)
 }
 
-// TestGroupInUseStays with its rules: a guest that names it relies on them.
+// TestGroupInUseStays checks that a group is kept with its rules while a guest refers to it.
 func TestGroupInUseStays(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -103,7 +102,8 @@ func TestGroupInUseStays(t *testing.T) {
 	}
 }
 
-// TestAliasInASetGoes with the set, both being the resource's own.
+// TestAliasInASetGoes checks that an alias is removed along with the resource's set that contains
+// it.
 func TestAliasInASetGoes(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)

@@ -10,7 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// fixedVM is a VM with a fixed id on ZFS.
+// fixedVM returns a VM with a fixed VMID on ZFS.
 func fixedVM(attributes object) object {
 	config := object{
 		"vmid": 20000, "name": "web", "node": "pve1", "template": 9000, "storage": "local-zfs", "power": "stopped", "on_destroy": object{"purge": true},
@@ -26,8 +26,8 @@ func mustApply(t *testing.T, r *protocol.Resource, config object) {
 	}
 }
 
-// TestReplacementRestoresImports: a replication job and the rules that an import has found are
-// there after the replacement of a tainted VM.
+// TestReplacementRestoresImports checks that an imported replication job and imported rules still
+// exist after a tainted VM is replaced.
 func TestReplacementRestoresImports(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -54,7 +54,7 @@ func TestReplacementRestoresImports(t *testing.T) {
 
 	job, _ := lab.Import(t, "proxmox_replication_job", "20000-0", nil)
 	_, said := job.Plan(t, object{"id": protocol.Unknown, "target": "pve2"})
-	said.Errors().Says(t, "has its own replication") // With an automatic id, before anything is destroyed.
+	said.Errors().Says(t, "has its own replication") // With an automatic VMID, this fails before anything is destroyed.
 
 	lab.NextRun(t)
 	vm.Refresh(t)
@@ -79,7 +79,8 @@ func TestReplacementRestoresImports(t *testing.T) {
 	}
 }
 
-// TestReplacementNamesOwnDataDisks: neither the boot disk nor another guest's volume is lost data.
+// TestReplacementNamesOwnDataDisks checks that the data loss warning omits the boot disk and other
+// guests' volumes.
 func TestReplacementNamesOwnDataDisks(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)

@@ -1,5 +1,5 @@
-// Package firewall is proxmox_firewall: options, ordered rules, IP sets and
-// aliases of a guest, a node, the cluster or a security group.
+// Package firewall implements proxmox_firewall: the options, ordered rules, IP sets and aliases of
+// a guest, a node, the cluster or a security group.
 package firewall
 
 import (
@@ -22,35 +22,34 @@ var (
 	_ resource.ResourceWithValidateConfig = (*Resource)(nil)
 )
 
-// Resource is proxmox_firewall.
+// Resource implements proxmox_firewall.
 type Resource struct{ tfbase.ResourceBase }
 
 // New returns the resource.
 func New() *Resource {
-	// Whose guest it is may show only when it is read.
+	// The guest's uid may not be known until it is read.
 	return &Resource{tfbase.ResourceBase{Name: "firewall", MutableIdentity: true}}
 }
 
-// takeBackTime bounds the removal of a group that could not be filled.
+// takeBackTime is the timeout for removing a security group that could not be populated.
 const takeBackTime = 30 * time.Second
 
 // Keys of private state.
 const (
-	// privateGuest holds the guest whose firewall it is, and where it was last
-	// seen.
+	// privateGuest stores the guest that the firewall belongs to, and its last known node.
 	privateGuest = "guest"
-	// privateMade marks a security group that was made here.
+	// privateMade marks a security group that this resource created.
 	privateMade = "made"
-	// privateKept holds the names that were to go and stayed.
+	// privateKept stores the names that could not be removed.
 	privateKept = "kept"
 	// privateImported marks a resource that was imported and not read since.
 	privateImported = "imported"
-	// privateInherited holds what an import found and nobody has configured since. A
-	// killed update forgets it: the next plan then shows that it would be taken back.
+	// privateInherited stores the names of imported values that have not been configured since. A
+	// killed update loses it, and the next plan then shows those values being removed.
 	privateInherited = "inherited"
 )
 
-// Create takes the firewall to what is planned.
+// Create applies the planned firewall.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	planned := tfbase.Get[model](ctx, req.Plan, &resp.Diagnostics)
 	j := r.job(ctx, planned, &resp.Diagnostics)
@@ -81,7 +80,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	j.setIdentity(ctx, planned.ID.ValueString(), resp.Identity)
 }
 
-// Update takes the firewall from the state to what is planned.
+// Update changes the firewall from the state to the plan.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	config := tfbase.Get[model](ctx, req.Config, &resp.Diagnostics)
 	planned := tfbase.Get[model](ctx, req.Plan, &resp.Diagnostics)
@@ -114,8 +113,8 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	j.setIdentity(ctx, planned.ID.ValueString(), resp.Identity)
 }
 
-// Delete takes the firewall back to PVE's defaults, as far as the resource had a
-// hand in it. A guest that is gone has taken its firewall with it.
+// Delete resets the parts of the firewall that the resource manages to PVE's defaults. If the guest
+// is gone, its firewall was deleted with it.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	state := tfbase.Get[model](ctx, req.State, &resp.Diagnostics)
 	j := r.job(ctx, state, &resp.Diagnostics)
@@ -141,8 +140,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	explain.AddError(&resp.Diagnostics, "reset the firewall of "+j.scope.String(), err)
 }
 
-// job prepares a job for a model's firewall, or nil with the reason in the
-// diagnostics.
+// job returns a job for the model's firewall, or nil with the reason in diags.
 func (r *Resource) job(ctx context.Context, m model, diags *diag.Diagnostics) *job {
 	client := r.Client(diags)
 	if client == nil || diags.HasError() {
@@ -158,7 +156,7 @@ func (r *Resource) job(ctx context.Context, m model, diags *diag.Diagnostics) *j
 	}
 }
 
-// identify finds whose guest it is.
+// identify finds the guest by its marker.
 func (j *job) identify(ctx context.Context) (err error) {
 	if !j.scope.OfGuest() {
 		return nil
@@ -168,7 +166,7 @@ func (j *job) identify(ctx context.Context) (err error) {
 	return err
 }
 
-// known identifies the guest of a resource that does not remember it.
+// known verifies the recorded guest, or identifies it if none is recorded.
 func (j *job) known(ctx context.Context) error {
 	if j.guest.UID == "" {
 		return j.identify(ctx)
@@ -197,9 +195,8 @@ func (j *job) save(ctx context.Context, to tfbase.PrivateWriter) {
 	tfbase.SetPrivate(ctx, to, privateInherited, j.inherited, j.diags)
 }
 
-// takeBack removes a security group that was made and could not be filled: nothing
-// else would remember that it was made here. Time is given to it also where a wait
-// ran out or was interrupted.
+// takeBack removes a security group that was created but could not be populated, since no state
+// would record it. It has its own timeout, so that it also runs after a timeout or an interrupt.
 func (j *job) takeBack(ctx context.Context) {
 	if !j.made {
 		return
@@ -210,8 +207,8 @@ func (j *job) takeBack(ctx context.Context) {
 	explain.AddWarning(j.diags, "remove "+j.scope.String()+", which this apply created", j.clear(ctx))
 }
 
-// clear removes what is the resource's, and the security group if it was made
-// here and nobody else has rules in it.
+// clear removes everything that the resource manages. It also deletes the security group if the
+// resource created it and it contains no other rules.
 func (j *job) clear(ctx context.Context) error {
 	if j.scope.Kind != proxmox.FirewallGroup {
 		return j.run(ctx)
@@ -224,7 +221,7 @@ func (j *job) clear(ctx context.Context) error {
 		return nil
 	}
 	if j.leaving {
-		// Without its rules it would let through, or keep out, whom it should not.
+		// Without its rules, the group would allow or block the wrong traffic for its users.
 		name := proxmox.GroupName(j.scope.Group)
 		users, err := j.client.Firewall.NamedBy(ctx, j.scope, []proxmox.FirewallName{name})
 		if err != nil {

@@ -40,7 +40,7 @@ var ruleTypes = map[string]attr.Type{
 	"interface": types.StringType, "log_level": types.StringType, "comment": types.StringType,
 }
 
-// rule is the rule as PVE has it.
+// rule converts the model to PVE's representation.
 func (m ruleModel) rule() proxmox.FirewallRule {
 	return proxmox.FirewallRule{
 		Type: m.Direction.ValueString(), Action: m.Action.ValueString(), Enabled: m.Enabled.IsNull() || m.Enabled.ValueBool(),
@@ -51,7 +51,7 @@ func (m ruleModel) rule() proxmox.FirewallRule {
 	}
 }
 
-// known reports whether all of the rule is known already.
+// known reports whether every attribute of the rule is known.
 func (m ruleModel) known() bool {
 	for _, value := range []attr.Value{
 		m.Direction, m.Action, m.Enabled, m.Macro, m.Protocol, m.SourcePort, m.DestinationPort, m.ICMPType, m.Source,
@@ -64,8 +64,8 @@ func (m ruleModel) known() bool {
 	return true
 }
 
-// ruleModelOf reads a rule of the list. The framework's reflection takes a hundred times
-// as long.
+// ruleModelOf converts an element of the rules list. The framework's reflection is a hundred times
+// slower.
 func ruleModelOf(value attr.Value) ruleModel {
 	object, _ := value.(types.Object)
 	if object.IsUnknown() {
@@ -85,7 +85,7 @@ func ruleModelOf(value attr.Value) ruleModel {
 	}
 }
 
-// ruleValue is a rule for the state.
+// ruleValue converts a rule to its state value.
 func ruleValue(r proxmox.FirewallRule) types.Object {
 	enabled := types.BoolNull()
 	if !r.Enabled {
@@ -100,7 +100,7 @@ func ruleValue(r proxmox.FirewallRule) types.Object {
 	})
 }
 
-// positions are the first position of each rule in a list.
+// positions maps each rule to its first position in the list.
 func positions(rules []proxmox.FirewallRule) map[proxmox.FirewallRule]int {
 	found := make(map[proxmox.FirewallRule]int, len(rules))
 	for i, rule := range slices.Backward(rules) {
@@ -109,13 +109,13 @@ func positions(rules []proxmox.FirewallRule) map[proxmox.FirewallRule]int {
 	return found
 }
 
-// marker marks the rules of a resource that owns only its own.
+// marker tags the rules of a resource with ownership = "tagged".
 type marker string
 
-// String is what the marker looks like at the end of a comment.
+// String returns the marker as it appears at the end of a comment.
 func (m marker) String() string { return "[terraform:" + string(m) + "]" }
 
-// put appends the marker to a rule's comment; no marker leaves it.
+// put appends the marker to a rule's comment. An empty marker changes nothing.
 func (m marker) put(r proxmox.FirewallRule) proxmox.FirewallRule {
 	if m != "" {
 		r.Comment = strings.TrimSpace(r.Comment + " " + m.String())
@@ -123,12 +123,12 @@ func (m marker) put(r proxmox.FirewallRule) proxmox.FirewallRule {
 	return r
 }
 
-// has reports whether a rule carries the marker; without one all rules do.
+// has reports whether a rule carries the marker. An empty marker matches all rules.
 func (m marker) has(r proxmox.FirewallRule) bool {
 	return m == "" || r.Comment == m.String() || strings.HasSuffix(r.Comment, " "+m.String())
 }
 
-// strip takes the marker off a rule.
+// strip removes the marker from a rule.
 func (m marker) strip(r proxmox.FirewallRule) proxmox.FirewallRule {
 	if m != "" {
 		r.Comment = strings.TrimSpace(strings.TrimSuffix(r.Comment, m.String()))
@@ -136,7 +136,7 @@ func (m marker) strip(r proxmox.FirewallRule) proxmox.FirewallRule {
 	return r
 }
 
-// problem is what is wrong with one attribute of a rule.
+// problem is a validation error for one attribute of a rule.
 type problem struct{ attribute, text string }
 
 var (
@@ -152,8 +152,7 @@ var (
 	icmpProtocols = []string{"icmp", "1", "icmpv6", "ipv6-icmp", "58"}
 )
 
-// checkRule finds what PVE would refuse in a rule, and what it would store in
-// another form than written.
+// checkRule returns the values of a rule that PVE would reject or store in a different form.
 func checkRule(kind proxmox.FirewallKind, r proxmox.FirewallRule) []problem {
 	found := checkPlace(kind, r)
 	if r.Type == directionGroup {
@@ -163,7 +162,7 @@ func checkRule(kind proxmox.FirewallKind, r proxmox.FirewallRule) []problem {
 		found = append(found, problem{"action", "must be ACCEPT, DROP or REJECT; forwarded traffic cannot be rejected"})
 	}
 	if r.Macro != "" && !macroForm.MatchString(r.Macro) {
-		found = append(found, problem{"macro", "is not the name of a macro"})
+		found = append(found, problem{"macro", "is not a valid macro name"})
 	}
 	found = append(found, checkTraffic(r)...)
 	for attribute, value := range map[string]string{"source": r.Source, "destination": r.Destination} {
@@ -177,12 +176,12 @@ func checkRule(kind proxmox.FirewallKind, r proxmox.FirewallRule) []problem {
 	return found
 }
 
-// checkPlace checks what depends on what the firewall belongs to.
+// checkPlace checks the constraints that depend on the firewall's scope.
 func checkPlace(kind proxmox.FirewallKind, r proxmox.FirewallRule) []problem {
 	var found []problem
 	ofGuest := proxmox.FirewallScope{Kind: kind}.OfGuest()
 	if r.Type == directionForward && ofGuest {
-		found = append(found, problem{"direction", "forward is for nodes, the cluster and security groups: a guest's traffic is in or out"})
+		found = append(found, problem{"direction", "must be in, out or group for a guest: forward is only for nodes, the cluster and security groups"})
 	}
 	if r.Type == directionGroup && kind == proxmox.FirewallGroup {
 		found = append(found, problem{"direction", "cannot be group: a security group cannot contain another one"})
@@ -190,7 +189,7 @@ func checkPlace(kind proxmox.FirewallKind, r proxmox.FirewallRule) []problem {
 	switch {
 	case r.Interface == "":
 	case kind == proxmox.FirewallGroup:
-		found = append(found, problem{"interface", "is not for rules of a security group"})
+		found = append(found, problem{"interface", "cannot be set in the rules of a security group"})
 	case ofGuest && !guestconfig.NetworkSlots.Has(r.Interface):
 		found = append(found, problem{"interface", "must be the slot of the guest's network device, such as net0"})
 	case !interfaceForm.MatchString(r.Interface):
@@ -199,7 +198,7 @@ func checkPlace(kind proxmox.FirewallKind, r proxmox.FirewallRule) []problem {
 	return found
 }
 
-// checkReference checks a rule that stands for a security group.
+// checkReference checks a rule that refers to a security group.
 func checkReference(r proxmox.FirewallRule) []problem {
 	var found []problem
 	if !nameForm.MatchString(r.Action) {
@@ -207,7 +206,7 @@ func checkReference(r proxmox.FirewallRule) []problem {
 	}
 	bare := proxmox.FirewallRule{Type: r.Type, Action: r.Action, Enabled: r.Enabled, Interface: r.Interface, Comment: r.Comment}
 	if r != bare {
-		found = append(found, problem{"direction", "a security group has its own rules: beside action only interface, enabled and comment can be set"})
+		found = append(found, problem{"direction", "is group, which allows only action, interface, enabled and comment: the security group has its own rules"})
 	}
 	if wrong := checkComment(r.Comment); wrong != "" {
 		found = append(found, problem{"comment", wrong})
@@ -241,12 +240,12 @@ func checkTraffic(r proxmox.FirewallRule) []problem {
 
 const (
 	highestPort = 65535
-	// mostPorts bounds a list of ports; a range counts as two.
+	// mostPorts is the maximum number of ports in a list. A range counts as two.
 	mostPorts = 15
 )
 
-// checkPorts checks a list of ports, ranges and names. Which names there are is
-// the node's to know.
+// checkPorts checks a list of ports, ranges and service names. Only the node knows which service
+// names exist.
 func checkPorts(list string) string {
 	count := 0
 	for _, item := range strings.Split(list, ",") {
@@ -255,9 +254,9 @@ func checkPorts(list string) string {
 		case !numeric && serviceForm.MatchString(item):
 			continue
 		case !numeric || first < 0 || last > highestPort:
-			return fmt.Sprintf("%q is neither a port, nor a range such as 8000:8080, nor the name of a service", item)
+			return fmt.Sprintf("%q is not a port, a range such as 8000:8080, or a service name", item)
 		case first > last:
-			return fmt.Sprintf("%q is backwards", item)
+			return fmt.Sprintf("%q is not a valid range: the first port is greater than the last", item)
 		}
 		count++
 		if strings.Contains(item, ":") {
@@ -265,12 +264,12 @@ func checkPorts(list string) string {
 		}
 	}
 	if count > mostPorts {
-		return "has more than 15 numbers; a range counts as two"
+		return "has more than 15 ports; a range counts as two"
 	}
 	return ""
 }
 
-// checkEnd checks one end of the traffic.
+// checkEnd checks a rule's source or destination.
 func checkEnd(value string) string {
 	switch {
 	case value == "":
@@ -279,7 +278,7 @@ func checkEnd(value string) string {
 		if setReference.MatchString(value) {
 			return ""
 		}
-		return "is not the name of an IP set, which is in lower case, after a +"
+		return "is not a valid IP set reference: use + followed by the lowercase name"
 	case aliasForm.MatchString(value):
 		return ""
 	}
@@ -297,7 +296,7 @@ func checkEnd(value string) string {
 	return ""
 }
 
-// checkNetwork checks an address, a network or, alone, a range.
+// checkNetwork checks an address, a network or, if it is the only item, a range.
 func checkNetwork(item string, alone bool) (version, wrong string) {
 	if first, last, isRange := strings.Cut(item, "-"); isRange {
 		from, err := netip.ParseAddr(first)
@@ -313,7 +312,7 @@ func checkNetwork(item string, alone bool) (version, wrong string) {
 	network, err := netip.ParsePrefix(item)
 	switch {
 	case err != nil:
-		return "", fmt.Sprintf("%q is neither an address, nor a network, nor a name", item)
+		return "", fmt.Sprintf("%q is not an address, a network or a name", item)
 	case network.Masked() != network:
 		return "", fmt.Sprintf("%q has host bits set: the network is %s", item, network.Masked())
 	}
@@ -327,8 +326,8 @@ func versionOf(address netip.Addr) string {
 	return "6"
 }
 
-// checkComment refuses what PVE would not keep: it stores a comment at the end
-// of the rule's line.
+// checkComment rejects comments that PVE would alter: it stores a comment at the end of the rule's
+// line.
 func checkComment(comment string) string {
 	if comment != strings.TrimSpace(comment) || strings.ContainsAny(comment, "\r\n") {
 		return "must be one line, without leading or trailing whitespace"

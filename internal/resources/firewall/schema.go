@@ -16,17 +16,19 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// Schema describes the resource.
+// Schema defines the resource's schema.
 func (r *Resource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Manages the firewall of a guest, a node or the cluster, or a security group: options, ordered rules, IP sets and aliases.\n\n" +
-			"The resource manages the whole list of rules, unless `ownership` is `tagged`. It applies a change with the fewest calls, in an order that never " +
-			"allows traffic which neither the old nor the new list allows: restrictions first and relaxations last; in between, it adds rules from first to last " +
-			"and removes them from last to first. The firewall is enabled last and disabled first. If somebody else changes it at the same time, the provider " +
-			"notices that by Proxmox VE's digest, reads it again and continues.\n\n" +
-			"A guest's firewall is changed only if the guest has this provider's marker. What is not configured is left unchanged: options, other IP sets and " +
-			"aliases, and the rules if `rules` is omitted. When the guest is replaced, the same apply writes the firewall of the new one.\n\n" +
-			"Proxmox VE stores a firewall in a file of at most 1 MiB, the cluster's together with all security groups. The plan rejects a resource that cannot fit.",
+		MarkdownDescription: "Manages the firewall of a guest, a node or the cluster, or a security group: options, ordered rules, IP " +
+			"sets and aliases.\n\nThe resource manages the whole list of rules, unless `ownership` is `tagged`. It applies a change " +
+			"with the fewest calls, in an order that never allows traffic which neither the old nor the new list allows: " +
+			"restrictions first and relaxations last; in between, it adds rules from first to last and removes them from last to " +
+			"first. The firewall is enabled last and disabled first. If it is changed concurrently, the provider detects that " +
+			"from Proxmox VE's digest, reads it again and continues.\n\nA guest's firewall is changed only if the guest has this " +
+			"provider's marker. Anything that is not configured is left unchanged: options, other IP sets and aliases, and the " +
+			"rules if `rules` is omitted. When the guest is replaced, the same apply writes the firewall of the new one.\n\nProxmox " +
+			"VE stores each firewall in a file of at most 1 MiB. The cluster's file also contains all security groups. The plan " +
+			"rejects a resource that cannot fit.",
 		Attributes: map[string]schema.Attribute{
 			"id":      computed.String("The firewall's scope and import id, such as `vm/20001`, `node/pve1`, `cluster` or `security_group/web`, followed by `:tag` if only tagged rules are managed."),
 			"scope":   scopeAttribute(),
@@ -110,10 +112,10 @@ func scopeAttribute() schema.Attribute {
 	}
 }
 
-// longestGroup is the length of a security group's name at most.
+// longestGroup is the maximum length of a security group's name.
 const longestGroup = 18
 
-// nameLike accepts PVE's names in lower case, which PVE keeps as they are.
+// nameLike accepts lowercase names, which PVE stores unchanged.
 func nameLike(what string) validator.String {
 	return stringvalidator.RegexMatches(lowerName, "must be "+what+": lower-case letters, digits, hyphens and underscores, beginning with a letter")
 }
@@ -145,7 +147,7 @@ func (o option) bounds() []validator.Int64 {
 	return []validator.Int64{int64validator.Between(o.least, o.most)}
 }
 
-// places names where there is such an option.
+// places describes the scopes that have the option.
 func (o option) places() string {
 	switch {
 	case len(o.scopes) == len(everywhere):

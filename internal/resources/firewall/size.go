@@ -2,11 +2,11 @@ package firewall
 
 import "fmt"
 
-// largestFile is the size of a file in PVE's cluster file system at most. A guest's firewall is
-// one file, a node's another, and the cluster's one together with all security groups.
+// largestFile is the maximum size of a file in PVE's cluster file system. Each guest and node
+// firewall is one file; the cluster's shares a file with all security groups.
 const largestFile = 1 << 20
 
-// size refuses a firewall that certainly does not fit into its file.
+// size rejects a firewall that definitely does not fit in its file.
 func (v *validation) size(want ruleset) {
 	if size := want.leastSize(); size > largestFile {
 		v.diags.AddError("The firewall is too large for Proxmox VE",
@@ -15,8 +15,8 @@ func (v *validation) size(want ruleset) {
 	}
 }
 
-// leastSize counts the texts that PVE writes, each with a separator, and a rule's each with the
-// shortest key, such as " -p ". The direction and the action have none.
+// leastSize returns a lower bound of the file size. It counts each value that PVE writes plus a
+// separator, and for rule fields other than direction and action the shortest key, such as " -p ".
 func (r ruleset) leastSize() int {
 	size := 0
 	for _, rule := range r.rules {

@@ -8,12 +8,12 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// What means the same has one spelling here: by it the configuration, the state and
-// what PVE has are compared, and it is what PVE is sent. PVE itself keeps much of it as
-// it was written, 10.0.0.1/32 in a rule but 10.0.0.1 in a set.
+// Equivalent values have one normalized form, which is sent to PVE and used to compare
+// configuration, state and PVE's values. PVE itself normalizes little: it keeps 10.0.0.1/32 in a
+// rule, but stores 10.0.0.1 in a set.
 
-// plainNetwork spells an address or a network: a host without its length, IPv6 in
-// lower case and shortened. A name stays as it is.
+// plainNetwork normalizes an address or a network: a host has no prefix length, and IPv6 is
+// lowercase and compressed. A name is returned unchanged.
 func plainNetwork(text string) string {
 	if address, err := netip.ParseAddr(text); err == nil {
 		return address.String()
@@ -28,14 +28,13 @@ func plainNetwork(text string) string {
 	return network.Masked().String()
 }
 
-// endPart is an item of a list, an end of a range, or a part of a name, which is never
-// an address.
+// endPart matches a list item, one end of a range, or a part of a name, which is never an address.
 var endPart = regexp.MustCompile(`[^,-]+`)
 
-// plainEnd spells one end of a rule: a list, a range or a name.
+// plainEnd normalizes a rule's source or destination: a list, a range or a name.
 func plainEnd(text string) string { return endPart.ReplaceAllStringFunc(text, plainNetwork) }
 
-// plainComment spells a comment. PVE stores "0" as no comment.
+// plainComment normalizes a comment. PVE stores "0" as no comment.
 func plainComment(comment string) string {
 	if comment == "0" {
 		return ""
@@ -43,7 +42,7 @@ func plainComment(comment string) string {
 	return comment
 }
 
-// plainRule spells a rule. PVE logs nothing of one without a level.
+// plainRule normalizes a rule. PVE does not log a rule without a log level, so "nolog" is dropped.
 func plainRule(r proxmox.FirewallRule) proxmox.FirewallRule {
 	r.Source, r.Destination = plainEnd(r.Source), plainEnd(r.Destination)
 	r.Comment = plainComment(r.Comment)
@@ -53,7 +52,7 @@ func plainRule(r proxmox.FirewallRule) proxmox.FirewallRule {
 	return r
 }
 
-// plainRules reads the rules of a firewall.
+// plainRules reads and normalizes the rules of a firewall.
 func plainRules(ctx context.Context, client *proxmox.Client, scope proxmox.FirewallScope) (proxmox.FirewallRules, error) {
 	list, err := client.Firewall.Rules(ctx, scope)
 	for i, rule := range list.Rules {

@@ -10,8 +10,8 @@ import (
 
 var seed = flag.Uint64("seed", 0, "the only seed that TestSpelledAlike tries; 0 is many")
 
-// TestSpelledAlike applies random configurations in odd spellings: whatever passes the
-// plan makes no difference afterwards. A failing seed can be tried again with -seed.
+// TestSpelledAlike applies random configurations in unusual notations, and checks that any that
+// passes the plan shows no diff afterwards. Use -seed to rerun a failing seed.
 func TestSpelledAlike(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -41,7 +41,7 @@ func TestSpelledAlike(t *testing.T) {
 	}
 }
 
-// odd makes up configurations in odd spellings.
+// odd generates configurations in unusual notations.
 type odd struct{ *rand.Rand }
 
 func (r odd) of(values ...any) any { return values[r.IntN(len(values))] }
@@ -84,8 +84,8 @@ func (r odd) config() object {
 	})
 }
 
-// TestHostAddresses: PVE keeps 10.0.0.1/32 as 10.0.0.1. That is no difference, and
-// neither is the one spelling after the other.
+// TestHostAddresses checks that there is no diff when PVE stores 10.0.0.1/32 as 10.0.0.1, or when
+// the configuration switches between the two.
 func TestHostAddresses(t *testing.T) {
 	t.Parallel()
 	for name, with := range map[string]func(address string) object{
@@ -111,8 +111,8 @@ func TestHostAddresses(t *testing.T) {
 	}
 }
 
-// TestEarlierState: releases before this one filled in defaults, which nobody
-// configured.
+// TestEarlierState covers states of earlier releases, which stored defaults for unconfigured
+// attributes.
 func TestEarlierState(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)

@@ -18,8 +18,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// ValidateConfig refuses what PVE would, and what it would keep otherwise than
-// written. What is unknown is left for later.
+// ValidateConfig rejects values that PVE would reject or store in a different form. Unknown values
+// are checked later.
 func (r *Resource) ValidateConfig(ctx context.Context, req resource.ValidateConfigRequest, resp *resource.ValidateConfigResponse) {
 	config := tfbase.Get[model](ctx, req.Config, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
@@ -65,12 +65,12 @@ func (v *validation) ownership() {
 	switch {
 	case m.Ownership.IsUnknown() || m.Tag.IsUnknown():
 	case tagged && m.Tag.IsNull():
-		v.refuse(path.Root("tag"), `is needed with ownership = "tagged"`)
+		v.refuse(path.Root("tag"), "is required with ownership = \"tagged\"")
 	case !tagged && !m.Tag.IsNull():
-		v.refuse(path.Root("tag"), `is for ownership = "tagged"`)
+		v.refuse(path.Root("tag"), "is only valid with ownership = \"tagged\"")
 	}
 	if v.kind != proxmox.FirewallGroup && !m.Comment.IsNull() {
-		v.refuse(path.Root("comment"), "is for security groups")
+		v.refuse(path.Root("comment"), "is only valid for security groups")
 	}
 	v.stored(path.Root("comment"), m.Comment.ValueString())
 	if wrong := checkComment(m.Comment.ValueString()); wrong != "" {
@@ -84,20 +84,20 @@ func (v *validation) options() {
 		if value == nil || value.IsNull() || o.in(v.kind) {
 			continue
 		}
-		v.refuse(path.Root("options").AtName(o.name), "is for "+o.places())
+		v.refuse(path.Root("options").AtName(o.name), "is only valid for "+o.places())
 	}
 	if limit, _ := optionValue(v.model, "log_rate_limit").(types.String); limit.ValueString() != "" && !rateLimitForm.MatchString(limit.ValueString()) {
 		v.refuse(path.Root("options").AtName("log_rate_limit"), "must be written as \"enable=1,rate=2/second,burst=5\"")
 	}
 	if len(v.model.Spoofing.Elements()) > 0 && optionValue(v.model, "mac_filter").Equal(types.BoolValue(false)) {
-		v.refuse(path.Root("spoof_protection"), "needs the MAC filter, which options.mac_filter turns off")
+		v.refuse(path.Root("spoof_protection"), "requires the MAC filter, which options.mac_filter disables")
 	}
 }
 
-// rateLimitForm is the property string of the log's rate limit.
+// rateLimitForm matches the property string of the log rate limit.
 var rateLimitForm = regexp.MustCompile(`^(((enable=)?(?i:[01]|on|off|yes|no|true|false)|rate=[1-9][0-9]*/(second|minute|hour|day)|burst=[0-9]+)(,|$))+$`)
 
-// optionValue is the value of an option.
+// optionValue returns the value of an option.
 func optionValue(m model, name string) attr.Value {
 	if value := m.Options.Attributes()[name]; value != nil {
 		return value
@@ -110,7 +110,7 @@ func (v *validation) rules() {
 		if !each.known() {
 			continue
 		}
-		if v.model.Tag.IsNull() { // With a tag after it, any comment is stored.
+		if v.model.Tag.IsNull() { // PVE stores any comment that is followed by a tag.
 			v.stored(path.Root("rules").AtListIndex(i).AtName("comment"), each.Comment.ValueString())
 		}
 		for _, wrong := range checkRule(v.kind, each.rule()) {
@@ -123,15 +123,15 @@ func (v *validation) names() {
 	m := v.model
 	named := len(m.IPSets.Elements()) + len(m.Aliases.Elements())
 	if named > 0 && !v.ofGuest() && v.kind != proxmox.FirewallCluster {
-		v.refuse(path.Root("ip_sets"), "and aliases are for guests and the cluster")
+		v.refuse(path.Root("ip_sets"), "and aliases are only valid for guests and the cluster")
 	}
 	if len(m.Spoofing.Elements()) > 0 && !v.ofGuest() {
-		v.refuse(path.Root("spoof_protection"), "is for guests")
+		v.refuse(path.Root("spoof_protection"), "is only valid for guests")
 	}
 	for name, value := range m.IPSets.Elements() {
 		at := path.Root("ip_sets").AtMapKey(name)
 		if !setReference.MatchString("+" + name) {
-			v.refuse(at, "is not a set's name: lower-case letters, digits, hyphens and underscores, beginning with a letter")
+			v.refuse(at, "is not a valid IP set name: use lower-case letters, digits, hyphens and underscores, beginning with a letter")
 		}
 		if nic, ok := strings.CutPrefix(name, filterSet); ok && guestconfig.NetworkSlots.Has(nic) {
 			v.refuse(at, "is managed by spoof_protection: configure it there")
@@ -149,10 +149,10 @@ func (v *validation) names() {
 	for name, value := range m.Aliases.Elements() {
 		at := path.Root("aliases").AtMapKey(name)
 		if !nameForm.MatchString(name) {
-			v.refuse(at, "is not an alias's name: letters, digits, hyphens and underscores, beginning with a letter")
+			v.refuse(at, "is not a valid alias name: use letters, digits, hyphens and underscores, beginning with a letter")
 		}
 		if folded := strings.ToLower(name); seen[folded] {
-			v.refuse(path.Root("aliases"), fmt.Sprintf("contains %q in another case too, which is the same name to PVE", name))
+			v.refuse(path.Root("aliases"), fmt.Sprintf("contains %q more than once: PVE ignores the case of alias names", name))
 		} else {
 			seen[folded] = true
 		}
@@ -176,7 +176,7 @@ func (v *validation) members(at path.Path, value attr.Value) {
 	}
 }
 
-// address accepts an address or a network, however it is spelled.
+// address accepts an address or a network in any notation.
 func (v *validation) address(at path.Path, text string) {
 	if address, err := netip.ParseAddr(text); err == nil && address.Zone() == "" {
 		return

@@ -10,7 +10,7 @@ import (
 
 type object = protocol.Object
 
-// ruled is a firewall of a VM with one rule, which accepts what comes in.
+// ruled returns a VM firewall with one rule that accepts incoming traffic.
 func ruled(rule object) object {
 	all := object{"direction": "in", "action": "ACCEPT"}
 	for name, value := range rule {
@@ -19,8 +19,8 @@ func ruled(rule object) object {
 	return object{"rules": []any{all}}
 }
 
-// TestInvalid: what PVE would refuse, or keep otherwise than written, is refused
-// where it is configured, before anything is asked.
+// TestInvalid checks that values PVE would reject or alter are rejected at their attribute, before
+// any API call.
 func TestInvalid(t *testing.T) {
 	t.Parallel()
 	server := protocol.New(t, provider.New("test")())
@@ -103,8 +103,7 @@ func TestInvalid(t *testing.T) {
 	}
 }
 
-// TestValid: every form that PVE takes passes, and what is unknown
-// is left for later.
+// TestValid checks that every form PVE accepts passes, and that unknown values are skipped.
 func TestValid(t *testing.T) {
 	t.Parallel()
 	server := protocol.New(t, provider.New("test")())

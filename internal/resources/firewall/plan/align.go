@@ -1,30 +1,29 @@
 package plan
 
-// slot is a position in the list that holds the old and the new rules. One that
-// is nil is not there, before or after.
+// slot is a position in the merged list of old and new rules. A nil rule means that the slot is
+// empty at that time.
 type slot struct {
 	old, now, want *Rule
-	// index is its position among the slots.
+	// index is the slot's position in the merged list.
 	index int
 }
 
-// The costs of an alignment, in calls times a scale; what is left of the scale
-// prefers pairs of rules that are alike.
+// Alignment costs, in calls times scale. The remainder below scale favors pairing similar rules.
 const (
 	scale      = 32
 	costChange = scale
 	costRemove = scale
 	costAdd    = 3 * scale
-	// costTop is of a rule before all that are there, which needs no move.
+	// costTop is the cost of a rule added before all existing ones, which needs no move.
 	costTop = scale + 1
-	// costHard is a little below what adding and removing cost.
+	// costHard is just below the cost of an add plus a remove.
 	costHard = costAdd + costRemove - 1
-	// never is more than any alignment costs.
+	// never exceeds the cost of any alignment.
 	never = 1 << 30
 )
 
-// merge aligns the wanted rules with the current ones at the least cost. New
-// rules go right behind the owned rule that they follow.
+// merge aligns the wanted rules with the current ones at the least cost. A new rule goes directly
+// after the owned rule that precedes it.
 func merge(current, wanted []Rule, o Options) []*slot {
 	var owned []int
 	for i := range current {
@@ -58,8 +57,8 @@ func merge(current, wanted []Rule, o Options) []*slot {
 	return slots
 }
 
-// beginning is where the owned rules among others begin: at the first that
-// stays, at the first that goes, or else at the top.
+// beginning returns where the owned rules start in a shared list: at the first kept rule, else at
+// the first removed rule, else at the top.
 func beginning(partner, owned []int) int {
 	for _, i := range partner {
 		if i >= 0 {
@@ -80,8 +79,8 @@ func currentSlot(current []Rule, i int, o Options) *slot {
 	return s
 }
 
-// pair is the slot of a rule that stays or is changed in place, or, where the
-// change is neither more nor less, the slots of the new and of the old rule.
+// pair returns the slot of a rule that is kept or changed in place. If the change may both tighten
+// and loosen, it returns separate slots for the new and the old rule.
 func pair(old, want *Rule, o Options) []*slot {
 	if o.Live && change(*old, *want, o) == hard {
 		return []*slot{{want: want}, {old: old, now: old}}
@@ -89,12 +88,12 @@ func pair(old, want *Rule, o Options) []*slot {
 	return []*slot{{old: old, now: old, want: want}}
 }
 
-// window is how many rules of each list are aligned at the least cost, which takes time by the
-// square of that number.
+// window is the number of rules of each list that are aligned optimally at once. That takes
+// quadratic time.
 const window = 32
 
-// align finds for each wanted rule the current one that it comes from, or -1. Long lists are
-// cut at the rules that stay in order, and what lies between those into windows.
+// align returns, for each wanted rule, the index of the current rule that it comes from, or -1.
+// Long lists are split at the rules that stay in order, and the gaps between those into windows.
 func align(current []Rule, owned []int, wanted []Rule, o Options) []int {
 	pairs := newPairing(current, owned, wanted, o)
 	partner := make([]int, len(wanted))
@@ -121,8 +120,8 @@ func align(current []Rule, owned []int, wanted []Rule, o Options) []int {
 	return partner
 }
 
-// unpairTop puts the new rules at the beginning of a list before all old ones, instead of each
-// next to the one that it replaces: there a rule takes one call, not three.
+// unpairTop puts the new rules at the start of a list before all old ones, instead of next to the
+// rules they replace. There a rule takes one call instead of three.
 func unpairTop(current, wanted []Rule, partner []int, o Options) {
 	for j, i := range partner {
 		if i >= 0 && change(current[i], wanted[j], o) != hard {
@@ -173,12 +172,12 @@ func (p *pairing) align(from, to match, partner []int) {
 	}
 }
 
-// pairing knows what it costs to make a wanted rule of a current one.
+// pairing computes the cost of turning a current rule into a wanted one.
 type pairing struct {
 	current, wanted []Rule
 	owned           []int
 	options         Options
-	// surplus is how many more of a rule there are than are wanted.
+	// surplus is, for each rule, the current count minus the wanted count.
 	surplus map[Rule]int
 }
 
@@ -199,7 +198,7 @@ func (p *pairing) cost(i, j int) int {
 	case old == want:
 		return 0
 	case p.surplus[old] <= 0 || p.surplus[want] >= 0:
-		// One of them is elsewhere in the other list: it moves.
+		// One of them appears elsewhere in the other list, so it is moved instead.
 		return never
 	case p.options.Live && change(old, want, p.options) == hard:
 		return costHard

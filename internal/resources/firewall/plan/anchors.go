@@ -8,8 +8,8 @@ import (
 // match pairs a position among the owned rules with one among the wanted rules.
 type match struct{ i, j int }
 
-// anchors are the longest sequence of rules that both lists have in the same order. Of a rule
-// that is there several times, the first is matched with the first, and so on.
+// anchors returns the longest sequence of rules that both lists have in the same order. Duplicate
+// rules are matched in order: first with first, and so on.
 func anchors(current []Rule, owned []int, wanted []Rule) []match {
 	places := map[Rule][]int{}
 	for i, at := range owned {
@@ -21,7 +21,7 @@ func anchors(current []Rule, owned []int, wanted []Rule) []match {
 			matches, places[rule] = append(matches, match{left[0], j}), left[1:]
 		}
 	}
-	// ends[k] is the match that ends the best rising sequence of length k+1.
+	// ends[k] is the match that ends the best increasing subsequence of length k+1.
 	var ends []int
 	previous := make([]int, len(matches))
 	for at, m := range matches {

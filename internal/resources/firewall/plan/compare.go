@@ -7,23 +7,23 @@ import (
 	"strings"
 )
 
-// effect is what a change in place does to the traffic.
+// effect is how an in-place change affects traffic.
 type effect int
 
 const (
-	// neutral changes nothing but what is written or logged.
+	// neutral changes only comments or logging.
 	neutral effect = iota
-	// arrives makes a rule effective that was not, leaves the other way round.
+	// arrives enables a rule, leaves disables one.
 	arrives
 	leaves
-	// tighter refuses more or allows less, looser the other way round.
+	// tighter blocks more or allows less, looser does the opposite.
 	tighter
 	looser
-	// hard may do both.
+	// hard may both tighten and loosen.
 	hard
 )
 
-// change tells what it does to put a rule in the place of another.
+// change returns the effect of replacing one rule with another.
 func change(old, want Rule, o Options) effect {
 	switch {
 	case sameEffect(old, want):
@@ -57,7 +57,7 @@ const (
 	typeGroup = "group"
 )
 
-// sameEffect reports whether two rules do the same to traffic.
+// sameEffect reports whether two rules affect traffic in the same way.
 func sameEffect(a, b Rule) bool {
 	if !a.Enabled && !b.Enabled {
 		return true
@@ -67,7 +67,7 @@ func sameEffect(a, b Rule) bool {
 	return a == b
 }
 
-// shift tells what it does to take a rule to another place.
+// shift returns the effect of moving a rule up or down.
 func shift(rule Rule, down bool, o Options) effect {
 	switch {
 	case !rule.Enabled:
@@ -80,8 +80,8 @@ func shift(rule Rule, down bool, o Options) effect {
 	return looser
 }
 
-// covers reports whether a rule is known to match all that another one does,
-// whatever they do with it.
+// covers reports whether a rule is known to match all traffic that another one matches, regardless
+// of their actions.
 func covers(wide, narrow Rule) bool {
 	if wide.Type != narrow.Type || !blankOr(wide.Interface, narrow.Interface, equal) {
 		return false
@@ -102,21 +102,21 @@ func covers(wide, narrow Rule) bool {
 
 func equal(a, b string) bool { return a == b }
 
-// blankOr compares two restrictions; none is wider than any.
+// blankOr reports whether one restriction covers another. An empty restriction covers everything.
 func blankOr(wide, narrow string, cover func(wide, narrow string) bool) bool {
 	return wide == "" || wide == narrow || narrow != "" && cover(wide, narrow)
 }
 
-// networksCover reports whether each address or network of the narrow list lies
-// in one of the wide list. Names and ranges are not known to.
+// networksCover reports whether each address or network of the narrow list lies within one of the
+// wide list. Names and ranges never count as covered.
 func networksCover(wide, narrow string) bool {
 	return each(narrow, func(inner string) bool {
 		return some(wide, func(outer string) bool { return Contains(outer, inner) })
 	})
 }
 
-// portsCover reports whether each port or range of the narrow list lies in one
-// of the wide list. A name is only known to be itself.
+// portsCover reports whether each port or range of the narrow list lies within one of the wide
+// list. A service name covers only itself.
 func portsCover(wide, narrow string) bool {
 	return each(narrow, func(inner string) bool {
 		first, last, numeric := PortRange(inner)
@@ -142,7 +142,7 @@ func Contains(outer, inner string) bool {
 	return ok && ok2 && wide.Bits() <= narrow.Bits() && wide.Contains(narrow.Addr())
 }
 
-// Network reads a network, or an address as the network of itself alone.
+// Network parses a network, or an address as a single-host network.
 func Network(text string) (netip.Prefix, bool) {
 	if address, err := netip.ParseAddr(text); err == nil {
 		return netip.PrefixFrom(address, address.BitLen()), true
@@ -151,7 +151,7 @@ func Network(text string) (netip.Prefix, bool) {
 	return prefix, err == nil
 }
 
-// PortRange reads a port, or a range such as "80:90". A service's name is not numeric.
+// PortRange parses a port, or a range such as "80:90". For a service name, numeric is false.
 func PortRange(item string) (first, last int, numeric bool) {
 	low, high, isRange := strings.Cut(item, ":")
 	if !isRange {

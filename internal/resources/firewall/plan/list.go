@@ -2,10 +2,10 @@ package plan
 
 import "slices"
 
-// List is a list of rules that follows the steps of a plan without being copied for each.
+// List is a list of rules to which the steps of a plan are applied without copying it each time.
 type List struct{ rules []*Rule }
 
-// NewList begins with some rules, which it does not change.
+// NewList returns a List of the rules. It does not modify them.
 func NewList(rules []Rule) *List {
 	l := &List{make([]*Rule, len(rules))}
 	for i := range rules {
@@ -14,7 +14,7 @@ func NewList(rules []Rule) *List {
 	return l
 }
 
-// Apply makes a step.
+// Apply applies a step.
 func (l *List) Apply(s Step) {
 	switch s.Kind {
 	case Insert:
@@ -33,13 +33,13 @@ func (l *List) Apply(s Step) {
 	}
 }
 
-// Len is the number of rules.
+// Len returns the number of rules.
 func (l *List) Len() int { return len(l.rules) }
 
-// At is the rule at a position.
+// At returns the rule at a position.
 func (l *List) At(position int) Rule { return *l.rules[position] }
 
-// Rules are the rules as they are now.
+// Rules returns the current rules.
 func (l *List) Rules() []Rule {
 	rules := make([]Rule, len(l.rules))
 	for i, rule := range l.rules {
@@ -48,7 +48,7 @@ func (l *List) Rules() []Rule {
 	return rules
 }
 
-// present counts the slots that hold a rule, in logarithmic time: a Fenwick tree.
+// present is a Fenwick tree that counts the occupied slots in logarithmic time.
 type present []int
 
 func (p present) add(index, n int) {
@@ -57,7 +57,7 @@ func (p present) add(index, n int) {
 	}
 }
 
-// before is the number of rules in the slots before an index.
+// before returns the number of rules in the slots before an index.
 func (p present) before(index int) int {
 	n := 0
 	for i := index; i > 0; i -= i & -i {

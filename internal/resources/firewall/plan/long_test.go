@@ -10,7 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/resources/firewall/traffic"
 )
 
-// TestLongListsNeverMoreOpen: lists that are aligned in pieces keep the order's promise.
+// TestLongListsNeverMoreOpen checks that lists aligned in windows never allow extra traffic either.
 func TestLongListsNeverMoreOpen(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(12) {
@@ -24,7 +24,8 @@ func TestLongListsNeverMoreOpen(t *testing.T) {
 	}
 }
 
-// TestLongListsFewSteps: a change of a long list takes no more steps than in a short one.
+// TestLongListsFewSteps checks that a change takes no more steps in a long list than in a short
+// one.
 func TestLongListsFewSteps(t *testing.T) {
 	t.Parallel()
 	long := make([]plan.Rule, 2000)

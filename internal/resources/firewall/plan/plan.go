@@ -1,23 +1,20 @@
-// Package plan finds the steps that turn one list of firewall rules into
-// another, so that at no moment traffic is allowed that neither list allows.
+// Package plan computes the steps that turn one list of firewall rules into another without ever
+// allowing traffic that neither list allows.
 //
-// The first rule that matches decides. Seen as positions in one list that holds
-// the old and the new rules, each change adds a rule or takes one away. Added
-// from the first to the last, then taken away from the last to the first, each
-// packet is decided at each moment as the old or as the new list decides it: a
-// rule that is added meets all new rules before it, and when one is taken away,
-// what comes after it is new. The policy is the rule after the last, so it
-// changes between the two.
+// The first matching rule decides. In a merged list of the old and the new rules, each change
+// either adds or removes a rule. If rules are added from first to last and then removed from last
+// to first, every packet is always decided as either the old or the new list decides it: an added
+// rule has all new rules before it, and a removed rule has only new rules after it. The policy acts
+// as a final rule, so it changes between the two passes.
 //
-// PVE makes a new rule the first of all, so that one elsewhere is made disabled,
-// moved and enabled. Rules that are to be the first of all anyway are made from
-// the last to the first, without a move, and are in force at once where all new
-// rules before them decide alike.
+// PVE inserts a new rule at the top, so a rule that belongs elsewhere is created disabled, moved
+// and then enabled. Rules that belong at the top anyway are created from last to first without a
+// move, and are enabled immediately if all new rules before them decide the same way.
 //
-// One call is better than four: a rule that only refuses more, or allows less,
-// is changed in place before all that; one that allows more, or refuses less,
-// after it. What was allowed then is allowed by the old list, or by the new one.
-// Who could lock himself out in between asks for an exact order instead.
+// In-place changes take one call instead of four. A change that only blocks more or allows less is
+// made before both passes; one that only allows more or blocks less, after them. Any traffic
+// allowed in between is still allowed by the old or the new list. A caller that could lock itself
+// out in between sets [Options.Exact] instead.
 package plan
 
 import "terraform-provider-proxmox/internal/proxmox"
@@ -25,42 +22,42 @@ import "terraform-provider-proxmox/internal/proxmox"
 // Rule is a firewall rule.
 type Rule = proxmox.FirewallRule
 
-// Kind is what a step does.
+// Kind is the type of a step.
 type Kind int
 
 // The kinds of steps.
 const (
-	// Insert makes Rule the first of the list, the only place for a new one.
+	// Insert adds Rule at the top of the list, the only position for a new rule.
 	Insert Kind = iota + 1
-	// Move takes the rule At to before the one that is at Before now.
+	// Move moves the rule at At before the rule currently at Before.
 	Move
-	// Replace puts Rule in the place of the one At.
+	// Replace replaces the rule at At with Rule.
 	Replace
-	// Remove takes away the rule At.
+	// Remove removes the rule at At.
 	Remove
-	// Turn is the moment for what acts after all rules, such as the policy. It
-	// does nothing to the list.
+	// Turn marks when to change whatever acts after all rules, such as the policy. It does not
+	// change the list.
 	Turn
 )
 
-// Step is one call. Positions are those of the moment when the step comes.
+// Step is one API call. Its positions refer to the list at the time of the step.
 type Step struct {
 	Kind       Kind
 	At, Before int
 	Rule       Rule
 }
 
-// Options say what the list is, and how it is to be changed.
+// Options describe the list and how to change it.
 type Options struct {
-	// Live says that the list is in force all the time. Otherwise the steps are
-	// as few as possible, in any order.
+	// Live means that the list stays active throughout. Otherwise the plan has the fewest possible
+	// steps, in any order.
 	Live bool
-	// Exact also refuses nothing that both lists allow, at more calls.
+	// Exact also never blocks traffic that both lists allow, at the cost of more calls.
 	Exact bool
-	// Turn asks for that step, even in a plan without any other.
+	// Turn requests a Turn step, even if the plan has no other.
 	Turn bool
-	// Owned tells the rules that may be changed; the others keep their places.
-	// Nil owns all.
+	// Owned reports whether a rule may be changed; the others keep their places. If nil, all rules
+	// are owned.
 	Owned func(Rule) bool
 }
 
@@ -71,8 +68,8 @@ func (s Step) Apply(list []Rule) []Rule {
 	return after.Rules()
 }
 
-// Rules returns the steps from the current list to one whose owned rules are
-// the wanted ones, in their order.
+// Rules returns the steps that turn the current list into one whose owned rules are the wanted
+// ones, in order.
 func Rules(current, wanted []Rule, o Options) []Step {
 	p := newPlanner(merge(current, wanted, o), o)
 	p.sort()

@@ -2,8 +2,7 @@ package plan
 
 import "slices"
 
-// planner finds the steps. The phases hold the places of slots whose change is
-// due in them, in the order of the list.
+// planner computes the steps. Each phase holds its tasks in list order.
 type planner struct {
 	options Options
 	slots   []*slot
@@ -24,7 +23,7 @@ func newPlanner(slots []*slot, o Options) *planner {
 	return p
 }
 
-// put notes which rule a slot holds from now on, nil for none.
+// put records the rule that a slot now contains, or nil for none.
 func (p *planner) put(s *slot, rule *Rule) {
 	switch {
 	case s.now == nil && rule != nil:
@@ -35,12 +34,12 @@ func (p *planner) put(s *slot, rule *Rule) {
 	s.now = rule
 }
 
-// task is the change of a slot; from is where a rule comes from that moves.
+// task is a change to a slot. from is the source slot of a moved rule.
 type task struct {
 	slot, from *slot
 }
 
-// sort gives each change its phase.
+// sort assigns each change to its phase.
 func (p *planner) sort() {
 	moved := p.moves()
 	for _, s := range p.slots {
@@ -70,13 +69,13 @@ func (p *planner) file(t task, e effect) {
 	case looser:
 		p.last = append(p.last, t)
 	case hard:
-		// Only where the list is not in force: pair has split all others.
+		// This happens only in an inactive list: otherwise pair has split the change.
 		p.first = append(p.first, t)
 	}
 }
 
-// moves pairs rules that go with equal ones that come, where one call can take
-// them over. It returns the slots that need nothing else.
+// moves pairs removed rules with equal added ones, where a single move can do both. It returns the
+// slots that need no other step.
 func (p *planner) moves() map[*slot]bool {
 	done := map[*slot]bool{}
 	leaving := map[Rule][]*slot{}
@@ -100,7 +99,7 @@ func (p *planner) moves() map[*slot]bool {
 	return done
 }
 
-// live orders the steps for a list that is in force.
+// live orders the steps for an active list.
 func (p *planner) live() {
 	final := p.atOnce()
 	for _, t := range p.first {
@@ -124,9 +123,8 @@ func (p *planner) live() {
 	}
 }
 
-// atOnce takes out the last rule that comes and the last that goes, where one
-// call does both: in place of each other, or as a move. Nothing is to happen
-// between the two, so it needs that the policy stays.
+// atOnce extracts the last add and the last remove if one call can do both, as a replace or a move.
+// Nothing may happen between the two, so the policy must not change.
 func (p *planner) atOnce() task {
 	if p.options.Turn || len(p.adds) == 0 || len(p.removes) == 0 {
 		return task{}
@@ -142,8 +140,7 @@ func (p *planner) atOnce() task {
 	return task{slot: comes, from: goes}
 }
 
-// adjacent reports whether no rule that is there when both change lies between
-// two slots.
+// adjacent reports whether no rule lies between two slots at the time they change.
 func (p *planner) adjacent(a, b *slot) bool {
 	i, j := a.index, b.index
 	for _, s := range p.slots[min(i, j)+1 : max(i, j)] {
@@ -154,8 +151,8 @@ func (p *planner) adjacent(a, b *slot) bool {
 	return true
 }
 
-// idle makes the fewest steps for a list that is not in force: new rules come
-// last and backwards, since each is the first for a moment.
+// idle produces the fewest steps for an inactive list. New rules are added last and in reverse
+// order, since each is inserted at the top.
 func (p *planner) idle() {
 	for _, t := range slices.Concat(p.first, p.last) {
 		p.do(t)
@@ -171,7 +168,7 @@ func (p *planner) idle() {
 	}
 }
 
-// do makes the steps of one change.
+// do appends the steps of one change.
 func (p *planner) do(t task) {
 	s := t.slot
 	switch {
@@ -187,7 +184,7 @@ func (p *planner) do(t task) {
 	p.put(s, s.want)
 }
 
-// carry moves a rule to another slot, or replaces it where it is.
+// carry moves a rule to another slot, or replaces it in place.
 func (p *planner) carry(from, to *slot) {
 	at, target := p.place(from), p.place(to)
 	p.put(from, nil)
@@ -195,17 +192,16 @@ func (p *planner) carry(from, to *slot) {
 		p.steps = append(p.steps, Step{Kind: Replace, At: at, Rule: *to.want})
 		return
 	}
-	// Before the rule that is there now, itself counted.
+	// Before is a position in the current list, which still includes the moved rule.
 	if target != at && target != at+1 {
 		p.steps = append(p.steps, Step{Kind: Move, At: at, Before: target})
 	}
 }
 
-// addOnTop makes the rules that come before all that are there, which needs no
-// move: the last of them first. One that decides as all new rules before it do is
-// in force at once: until those are there it meets packets of theirs, with the
-// same end. The others wait, and are turned on from the first to the last as any
-// new rule is.
+// addOnTop adds the rules that precede all existing ones, in reverse order and without moves. A
+// rule that decides the same way as all new rules before it is enabled immediately: until they
+// exist it may match their packets, with the same result. The others are added disabled, and
+// enabled from first to last like any new rule.
 func (p *planner) addOnTop() {
 	end := slices.IndexFunc(p.slots, func(s *slot) bool { return s.now != nil })
 	onTop := func(t task) bool { return t.from == nil && (end < 0 || t.slot.index < end) }
@@ -214,7 +210,7 @@ func (p *planner) addOnTop() {
 		return
 	}
 	var waiting []task
-	// decisions has one rule of each direction and action so far.
+	// decisions has one rule for each direction and action seen so far.
 	var decisions []Rule
 	rules := make([]Rule, len(top))
 	for i, t := range top {
@@ -234,7 +230,7 @@ func (p *planner) addOnTop() {
 	p.adds = slices.Concat(waiting, slices.DeleteFunc(p.adds, onTop))
 }
 
-// decisionOf is all of a rule that [conflicts] looks at.
+// decisionOf returns the fields of a rule that [conflicts] uses.
 func decisionOf(rule Rule) Rule {
 	if rule.Type == typeGroup {
 		return Rule{Type: typeGroup}
@@ -242,13 +238,12 @@ func decisionOf(rule Rule) Rule {
 	return Rule{Type: rule.Type, Action: rule.Action}
 }
 
-// conflicts reports whether a new rule may decide what one before it decides
-// otherwise.
+// conflicts reports whether a new rule may decide a packet differently than a rule before it.
 func conflicts(rule Rule, before []Rule, o Options) bool {
 	return rule.Enabled && slices.ContainsFunc(before, func(first Rule) bool {
 		switch {
 		case rule.Type == typeGroup || first.Type == typeGroup:
-			return true // What a group decides is not known here.
+			return true // A group's rules are not known here.
 		case first.Type != rule.Type:
 			return false
 		case rule.Action == accept:
@@ -258,8 +253,8 @@ func conflicts(rule Rule, before []Rule, o Options) bool {
 	})
 }
 
-// add makes a rule. It is first to begin with, and so it does nothing until it
-// is in its place.
+// add inserts a rule. It starts at the top, so it stays disabled until it has been moved into
+// place.
 func (p *planner) add(s *slot) {
 	target, rule := p.place(s), *s.want
 	waits := p.options.Live && rule.Enabled && target > 0
@@ -273,5 +268,5 @@ func (p *planner) add(s *slot) {
 	}
 }
 
-// place is the position of a slot among the rules that are there.
+// place returns the position of a slot among the existing rules.
 func (p *planner) place(s *slot) int { return p.present.before(s.index) }
