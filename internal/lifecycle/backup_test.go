@@ -6,7 +6,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// TestBackupsAreListedByVMID: the whole list of a Proxmox Backup Server may take too long.
+// TestBackupsAreListedByVMID checks the filter: listing all backups of a Proxmox Backup Server may
+// take too long.
 func TestBackupsAreListedByVMID(t *testing.T) {
 	t.Parallel()
 

@@ -13,11 +13,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Configure changes a guest's configuration. build is given what the gate read
-// and says what to change, anew each time somebody else was faster; an empty
-// change makes no call. A change that PVE refuses on a running guest would stay
-// pending all the same: what it left is reverted. It returns what the gate read
-// before the change.
+// Configure changes a guest's configuration. build receives the configuration that the gate read
+// and returns the update; it is called again after each concurrent modification. An empty update
+// sends no request. PVE leaves a change pending even if it rejects it on a running guest, so
+// Configure reverts it. It returns the configuration from before the change.
 func Configure(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, build func(*guestconfig.Config) (proxmox.ConfigUpdate, error)) (*guestconfig.Config, error) {
 	var tried proxmox.ConfigUpdate
 	before, err := perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
@@ -31,7 +30,7 @@ func Configure(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own 
 	return before, revertRejected(ctx, c, guest, before, tried, err)
 }
 
-// revertRejected returns the error of a change, after it has reverted what a rejection left pending.
+// revertRejected reverts what a rejected change left pending, and returns the change's error.
 func revertRejected(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, before *guestconfig.Config, tried proxmox.ConfigUpdate, err error) error {
 	var refused *apierrors.Error
 	var failed *apierrors.TaskError
@@ -41,8 +40,8 @@ func revertRejected(ctx context.Context, c *proxmox.Client, guest proxmox.Guest,
 	return errors.Join(err, revert(ctx, c, guest, before, tried))
 }
 
-// write makes one change. One that creates or deletes a VM's volume runs as a task: outside a
-// task ZFS times out after 10 seconds, and the API after 30.
+// write applies one update. An update that creates or deletes a VM's volume runs as a task: outside
+// a task, ZFS times out after 10 seconds and the API after 30.
 func write(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, update proxmox.ConfigUpdate) error {
 	if guest.GuestKind() == guestconfig.KindContainer || !needsStorage(own.Config(), update) {
 		return c.Guests(guest.GuestKind()).Update(ctx, own, update)
@@ -58,10 +57,11 @@ func write(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *pro
 	return err
 }
 
-// newVolume is how a drive asks for a volume to be created: a storage with a size, or "cloudinit".
+// newVolume matches a drive value that requests a new volume: a storage with a size, or
+// "cloudinit".
 var newVolume = regexp.MustCompile(`:(\d+(\.\d+)?|cloudinit)$`)
 
-// needsStorage reports whether a change creates or deletes a volume. Proxmox VE deletes that of a
+// needsStorage reports whether a change creates or deletes a volume. PVE deletes the volume of a
 // cloud-init drive when the drive is removed or replaced.
 func needsStorage(config *guestconfig.Config, u proxmox.ConfigUpdate) bool {
 	drives := config.CDROMs()
@@ -77,7 +77,7 @@ func empty(u proxmox.ConfigUpdate) bool {
 	return len(u.Set) == 0 && len(u.Delete) == 0 && len(u.Revert) == 0
 }
 
-// revert drops what a refused change has left pending and was not before.
+// revert drops the pending values that a rejected change added.
 func revert(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, before *guestconfig.Config, tried proxmox.ConfigUpdate) error {
 	var left, made []string
 	_, err := perform(ctx, c, guest, nil, func(own *proxmox.Owned) error {
@@ -95,24 +95,23 @@ func revert(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, before 
 		return c.Guests(guest.GuestKind()).Update(ctx, own, proxmox.ConfigUpdate{Revert: left})
 	})
 	if err != nil && len(left) > 0 {
-		return fmt.Errorf("the refused change stays pending (%v) until it is reverted: %w", left, err)
+		return fmt.Errorf("the rejected change is still pending (%v) because reverting it failed: %w", left, err)
 	}
 	return discard(ctx, c, guest, made)
 }
 
-// Grow makes a volume as large as asked. One of that size is left alone; a
-// larger one is refused before any call that changes something. It returns what
-// the gate read before.
+// Grow resizes a volume to size. It does nothing if the volume already has that size, and fails
+// without changing anything if it is larger. It returns the configuration from before the change.
 func Grow(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, slot string, size codec.Size, progress func(line string)) (*guestconfig.Config, error) {
 	return perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
 		has, ok := own.Config().SizeOf(slot)
 		switch {
 		case !ok:
-			return fmt.Errorf("%s has no volume %s", guest, slot)
+			return fmt.Errorf("%s has no volume in slot %s", guest, slot)
 		case has != nil && has.Satisfies(size):
 			return nil
 		case has != nil && *has > size:
-			return fmt.Errorf("volume %s of %s has %s, more than the %s asked for: volumes never shrink", slot, guest, has, size)
+			return fmt.Errorf("volume %s of %s is %s, larger than the requested %s: volumes cannot be shrunk", slot, guest, has, size)
 		}
 		volume, err := c.Gate.OwnVolume(ctx, own, slot)
 		if err != nil {
@@ -123,21 +122,21 @@ func Grow(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *prox
 			_, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{Progress: progress})
 		}
 		if apierrors.IsSameSize(err) {
-			return nil // Only size= in its configuration is stale.
+			return nil // Only size= in the configuration is stale.
 		}
 		return err
 	})
 }
 
-// RegenerateCloudInit makes the image in a VM's cloud-init drive anew, see
+// RegenerateCloudInit rebuilds the image in a VM's cloud-init drive. See
 // [proxmox.VMService.RegenerateCloudInit].
 func RegenerateCloudInit(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned) error {
 	_, err := perform(ctx, c, guest, own, func(own *proxmox.Owned) error { return c.VMs.RegenerateCloudInit(ctx, own) })
 	return err
 }
 
-// newVolumes are the volumes of disks that wait to be plugged in and are in none
-// of the slots of before: a refused change has just made them.
+// newVolumes returns the volumes that a rejected change just created: those of pending disks that
+// before does not reference.
 func newVolumes(before, config *guestconfig.Config, keys []string) []string {
 	var volumes []string
 	for _, key := range keys {
@@ -152,7 +151,7 @@ func newVolumes(before, config *guestconfig.Config, keys []string) []string {
 	return volumes
 }
 
-// names reports whether a configuration names a volume anywhere.
+// names reports whether any current or pending value of a configuration references the volume.
 func names(c *guestconfig.Config, volume string) bool {
 	for _, values := range []map[string]string{c.Current, c.Pending} {
 		for _, value := range values {
@@ -164,14 +163,13 @@ func names(c *guestconfig.Config, volume string) bool {
 	return false
 }
 
-// discard removes unused volumes of a guest, which PVE makes of a reverted
-// disk's.
+// discard deletes the volumes of reverted disks, which PVE keeps as unused volumes.
 func discard(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, volumes []string) error {
 	if len(volumes) == 0 {
 		return nil
 	}
 	if err := DeleteVolumes(ctx, c, guest, nil, UnusedSlotsOf(volumes...)); err != nil {
-		return fmt.Errorf("the volumes that the refused change made stay as unused disks (%v): %w", volumes, err)
+		return fmt.Errorf("the volumes created by the rejected change remain as unused disks (%v) because deleting them failed: %w", volumes, err)
 	}
 	return nil
 }

@@ -69,7 +69,7 @@ func TestConfigureUsesThePermissionAtHand(t *testing.T) {
 	if _, err := Configure(t.Context(), c, ourGuest(), own, fixed(update)); !errors.Is(err, proxmox.ErrPermissionSpent) {
 		t.Errorf("a spent permission: %v", err)
 	}
-	// One that the gate did not grant is as good as none: the gate is asked.
+	// A permission that the gate did not grant is treated as none, so the gate is consulted.
 	if _, err := Configure(t.Context(), c, ourGuest(), &proxmox.Owned{}, fixed(update)); err != nil {
 		t.Errorf("no permission: %v", err)
 	}
@@ -90,8 +90,8 @@ func TestConfigureMakesNoCallWithoutAChange(t *testing.T) {
 	}
 }
 
-// TestConfigureRevertsWhatARefusalLeft: PVE keeps a change pending that it
-// could not make on a running guest.
+// TestConfigureRevertsWhatARefusalLeft covers a change that PVE rejects on a running guest but
+// leaves pending.
 func TestConfigureRevertsWhatARefusalLeft(t *testing.T) {
 	t.Parallel()
 
@@ -119,7 +119,7 @@ func TestConfigureRevertsWhatARefusalLeft(t *testing.T) {
 	}
 }
 
-// TestVerbsAskTheGate: no verb makes its call on a guest that is not ours.
+// TestVerbsAskTheGate checks that no operation changes an unmanaged guest.
 func TestVerbsAskTheGate(t *testing.T) {
 	t.Parallel()
 

@@ -13,10 +13,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// PowerVerb is a command about a VM's power.
+// PowerVerb is a power operation on a guest.
 type PowerVerb string
 
-// The commands.
+// The power operations.
 const (
 	VerbStart    PowerVerb = "start"
 	VerbStop     PowerVerb = "stop"
@@ -26,7 +26,7 @@ const (
 	VerbResume   PowerVerb = "resume"
 )
 
-// PowerVerbs lists the commands.
+// PowerVerbs lists the power operations.
 func PowerVerbs() []string {
 	var all []string
 	for _, verb := range []PowerVerb{VerbStart, VerbStop, VerbShutdown, VerbReboot, VerbPause, VerbResume} {
@@ -35,22 +35,21 @@ func PowerVerbs() []string {
 	return all
 }
 
-// foreignVerbs are what the fence scope allows.
+// foreignVerbs are the operations allowed on unmanaged VMs in the fence scope.
 var foreignVerbs = []PowerVerb{VerbStart, VerbStop, VerbShutdown}
 
-// PowerCommand is a command for a VM of ours, or for one in the fence scope.
+// PowerCommand is a power operation on a managed guest, or on a VM in the fence scope.
 type PowerCommand struct {
 	Verb PowerVerb
 	VMID int
-	// UID is the marker's, "" for whatever marker the VM carries.
+	// UID is the UID that the marker must have, or "" to accept any marker.
 	UID string
-	// Foreign allows a VM in the fence scope without our marker: to start it, to
-	// stop it, to shut it down.
+	// Foreign allows starting, stopping and shutting down an unmanaged VM in the fence scope.
 	Foreign bool
 	PowerOptions
 }
 
-// guest is the VM that the command is for.
+// guest returns the target VM.
 func (p PowerCommand) guest() proxmox.Guest {
 	return proxmox.Guest{Kind: guestconfig.KindVM, VMID: p.VMID, UID: p.UID}
 }
@@ -61,27 +60,25 @@ func (p PowerCommand) tell(format string, a ...any) {
 	}
 }
 
-// UnfitError says that a command does not fit a guest. It was refused before
-// any call that changes something.
+// UnfitError reports that a command is not possible for a guest. Nothing was changed.
 type UnfitError struct {
 	Command string
-	// Never is true where it is in the nature of the guest or of the command.
-	// Otherwise another state of the guest would make it fit, or another release of
-	// PVE.
+	// Never is true if the guest can never support the command. Otherwise the command could succeed
+	// in another guest state, or with another PVE release.
 	Never  bool
 	Reason string
 }
 
 func (e *UnfitError) Error() string {
-	when := "in this state"
+	when := "in the current state"
 	if e.Never {
 		when = "for this guest"
 	}
 	return fmt.Sprintf("%s is not possible %s: %s", e.Command, when, e.Reason)
 }
 
-// Command obeys a command about a VM's power and waits until it shows: HA takes
-// a start or a stop as a request. A VM that has the power already is left alone.
+// Command runs a power command on a VM and waits until it takes effect, because HA treats a start
+// or stop as a request. It does nothing if the VM is already in the requested state.
 func Command(ctx context.Context, c *proxmox.Client, p PowerCommand) error {
 	if p.Foreign && !slices.Contains(foreignVerbs, p.Verb) {
 		return &UnfitError{Command: string(p.Verb), Never: true, Reason: "unmanaged VMs can only be started, stopped and shut down"}
@@ -91,7 +88,7 @@ func Command(ctx context.Context, c *proxmox.Client, p PowerCommand) error {
 		return err
 	}
 	if permit.Config().Template() {
-		return &UnfitError{Command: string(p.Verb), Never: true, Reason: fmt.Sprintf("VM %d is a template, which never runs", p.VMID)}
+		return &UnfitError{Command: string(p.Verb), Never: true, Reason: fmt.Sprintf("VM %d is a template, and templates cannot run", p.VMID)}
 	}
 	a, err := p.awaitIdle(ctx, c, proxmox.Guest{Kind: guestconfig.KindVM, VMID: p.VMID, Node: permit.Config().Node})
 	if err != nil || a.Operation != "" {
@@ -112,8 +109,9 @@ func Command(ctx context.Context, c *proxmox.Client, p PowerCommand) error {
 	return nil
 }
 
-// awaitIdle waits for a backup, migration or rollback of the guest. It returns one that goes on
-// where the guest has the power that the command asks for, and keeps it.
+// awaitIdle waits for a backup, migration or rollback of the guest. It returns the running
+// operation without waiting if the guest is already in the requested power state and will stay in
+// it.
 func (p PowerCommand) awaitIdle(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (proxmox.Activity, error) {
 	want := map[PowerVerb]PowerState{VerbStart: PowerRunning, VerbStop: PowerStopped, VerbShutdown: PowerStopped}[p.Verb]
 	a, err := idleWait{enough: hasPower(want), progress: p.Progress}.await(ctx, c, guest)
@@ -123,7 +121,7 @@ func (p PowerCommand) awaitIdle(ctx context.Context, c *proxmox.Client, guest pr
 	return a, err
 }
 
-// fits refuses what the VM's state does not allow.
+// fits returns an [*UnfitError] if the VM's state does not allow the command.
 func (p PowerCommand) fits(status proxmox.GuestStatus) error {
 	unfit := func(reason string) error {
 		return &UnfitError{Command: string(p.Verb), Reason: fmt.Sprintf("VM %d %s", p.VMID, reason)}
@@ -131,25 +129,25 @@ func (p PowerCommand) fits(status proxmox.GuestStatus) error {
 	needsRunning := p.Verb == VerbReboot || p.Verb == VerbPause
 	switch {
 	case needsRunning && !status.Running():
-		return unfit("does not run")
+		return unfit("is not running")
 	case p.Verb == VerbResume && !status.Paused():
 		return unfit("is not paused")
 	case status.Paused() && (p.Verb == VerbReboot || p.Verb == VerbShutdown && !p.ForceStop):
-		return unfit("is paused: its operating system cannot respond")
+		return unfit("is paused, so its operating system cannot respond")
 	case p.Foreign && p.Verb == VerbStart && status.Paused():
-		return unfit("is paused, and an unmanaged VM is never resumed")
+		return unfit("is paused, and the provider does not resume unmanaged VMs")
 	case p.Verb == VerbReboot && bool(status.HA.Managed) && status.HA.State == proxmox.HAError:
-		return unfit("is in HA's error state")
+		return unfit("is in the HA state \"error\"")
 	}
 	return nil
 }
 
-// obey makes the call.
+// obey sends the command to PVE.
 func obey(ctx context.Context, c *proxmox.Client, p PowerCommand, permit proxmox.PowerPermission) error {
 	if p.Foreign {
 		again := false
 		return c.Gate.PerformPower(ctx, p.guest(), p.Foreign, permit, func(permit proxmox.PowerPermission) error {
-			if again { // The attempt before may have met the lock of a backup that has just begun.
+			if again { // The previous attempt may have hit the lock of a backup that just started.
 				if _, err := AwaitIdle(ctx, c, proxmox.Guest{VMID: p.VMID, Node: permit.Config().Node}, p.Progress); err != nil {
 					return err
 				}
@@ -165,7 +163,7 @@ func obey(ctx context.Context, c *proxmox.Client, p PowerCommand, permit proxmox
 	return obeyOwn(ctx, c, guest, own, p)
 }
 
-// obeyOwn makes the call for a guest of ours.
+// obeyOwn sends the command for a managed guest.
 func obeyOwn(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, p PowerCommand) error {
 	o := p.PowerOptions
 	var err error
@@ -206,8 +204,8 @@ func obeyForeign(ctx context.Context, c *proxmox.Client, p PowerCommand, permit 
 	return err
 }
 
-// awaitPower looks until the guest has the power that the command asked for. name is
-// what an error calls it.
+// awaitPower polls until the guest is in the requested power state. name identifies the guest in
+// errors.
 func awaitPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, p PowerCommand, name string) (proxmox.GuestStatus, error) {
 	for {
 		status, err := c.Guests(guest.GuestKind()).Status(ctx, guest.Node, guest.VMID)
@@ -215,7 +213,7 @@ func awaitPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, p P
 			return status, err
 		}
 		if stopped := c.Clock.Sleep(ctx, lookPause); stopped != nil {
-			return status, fmt.Errorf("%s is %s after %s: %w", name, cmp.Or(status.QMPStatus, status.Status), p.Verb, stopped)
+			return status, fmt.Errorf("%s is still %s after the %s command: %w", name, cmp.Or(status.QMPStatus, status.Status), p.Verb, stopped)
 		}
 	}
 }
@@ -232,13 +230,12 @@ func (p PowerCommand) done(status proxmox.GuestStatus) bool {
 	return true
 }
 
-// DefaultShutdownTimeout is how long a guest may take to shut down where nobody
-// says.
+// DefaultShutdownTimeout is the default time that a guest has to shut down.
 const DefaultShutdownTimeout = 3 * time.Minute
 
-// CommandContainer obeys a command about the power of a container of ours, and
-// waits until it shows: HA takes a start or a stop as a request. PVE pauses no
-// containers, and fencing reaches none of others.
+// CommandContainer runs a power command on a managed container and waits until it takes effect,
+// because HA treats a start or stop as a request. PVE cannot pause containers, and fencing does not
+// cover unmanaged ones.
 func CommandContainer(ctx context.Context, c *proxmox.Client, p PowerCommand) error {
 	if p.Verb == VerbPause || p.Verb == VerbResume {
 		return &UnfitError{Command: string(p.Verb), Reason: ErrNoPause.Error()}
@@ -254,7 +251,7 @@ func CommandContainer(ctx context.Context, c *proxmox.Client, p PowerCommand) er
 	status := a.Status
 	guest.Node = a.Guest.Node
 	if p.Verb == VerbReboot && !status.Running() {
-		return &UnfitError{Command: string(p.Verb), Reason: fmt.Sprintf("container %d does not run", p.VMID)}
+		return &UnfitError{Command: string(p.Verb), Reason: fmt.Sprintf("container %d is not running", p.VMID)}
 	}
 	p.tell("%s %s", p.Verb, guest)
 	if err := obeyOwn(ctx, c, guest, nil, p); err != nil {

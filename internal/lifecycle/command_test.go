@@ -25,11 +25,11 @@ var (
 	qmreboot  = pvetest.UPIDOf("qmreboot", "10000")
 	qmsuspend = pvetest.UPIDOf("qmsuspend", "10000")
 	qmresume  = pvetest.UPIDOf("qmresume", "10000")
-	// alreadyUp is what PVE makes of a start of a VM that runs.
+	// alreadyUp is PVE's response to starting a running VM.
 	alreadyUp = pvetest.Steps(pvetest.On(startCall).Data(qmstart), pvetest.TaskSteps(qmstart, "VM 10000 already running"))
 )
 
-// now is the state of VM 10000: running, paused or stopped.
+// now returns a status response for VM 10000: running, paused or stopped.
 func now(state string) pvetest.Step {
 	status := "running"
 	if state == "stopped" {
@@ -79,8 +79,8 @@ func TestCommand(t *testing.T) {
 	}
 }
 
-// TestCommandRefuses holds that a command which does not fit makes no call that
-// changes something, and says whether it ever would.
+// TestCommandRefuses checks that an impossible command changes nothing, and that the error says
+// whether it could ever succeed.
 func TestCommandRefuses(t *testing.T) {
 	t.Parallel()
 
@@ -123,7 +123,7 @@ func TestCommandRefuses(t *testing.T) {
 	}
 }
 
-// TestCommandAsksTheGate: whose VM it is is asked before its state.
+// TestCommandAsksTheGate checks that ownership is verified before the power state is read.
 func TestCommandAsksTheGate(t *testing.T) {
 	t.Parallel()
 
@@ -153,8 +153,8 @@ func TestCommandAsksTheGate(t *testing.T) {
 	}
 }
 
-// TestCommandOfAStranger: a VM in the fence scope is started, stopped and shut
-// down, each with a new permission where PVE's refusal passes.
+// TestCommandOfAStranger starts, stops and shuts down an unmanaged VM in the fence scope. A retry
+// after a transient error gets a new permission.
 func TestCommandOfAStranger(t *testing.T) {
 	t.Parallel()
 
@@ -184,7 +184,7 @@ func TestCommandOfAStranger(t *testing.T) {
 	}
 }
 
-// TestCommandFails: an error is told as it is, and nothing is asked after it.
+// TestCommandFails checks that an error is returned unchanged and that no request follows it.
 func TestCommandFails(t *testing.T) {
 	t.Parallel()
 
@@ -216,8 +216,8 @@ func TestCommandFails(t *testing.T) {
 	}
 }
 
-// TestCommandGivesUpWithItsContext: what was asked for and does not show is no
-// success.
+// TestCommandGivesUpWithItsContext checks that a command that has not taken effect by the time of
+// cancellation is an error.
 func TestCommandGivesUpWithItsContext(t *testing.T) {
 	t.Parallel()
 

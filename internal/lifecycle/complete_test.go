@@ -8,8 +8,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// TestComplete: one read of the gate covers the start and the last write, and
-// nothing but the marker's " creating" goes with that.
+// TestComplete checks that one gate read covers both the start and the last write, and that the
+// write only removes " creating" from the marker.
 func TestComplete(t *testing.T) {
 	t.Parallel()
 
@@ -43,7 +43,7 @@ func TestComplete(t *testing.T) {
 	}
 }
 
-// TestCompleteWithoutAStart asks the gate, as does a completion that was used.
+// TestCompleteWithoutAStart checks that Complete consults the gate if it has no usable completion.
 func TestCompleteWithoutAStart(t *testing.T) {
 	t.Parallel()
 

@@ -14,53 +14,53 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Creation never adopts a guest and never loses one.
+// Creation never adopts an existing guest and never loses track of a new one.
 //
-// The marker goes out with the clone call. PVE writes the clone's
-// configuration, the marker with it, when a disk is done: until then there is a
-// stub that carries nothing but "lock: clone". Three things follow. A stub is
-// nobody's until its clone has ended. After a lost answer the marker alone
-// tells whether the clone is ours; the same call for the same id may be
-// repeated meanwhile, since PVE makes a guest only where there is none. And
-// before a clone everything in the range that might turn out to be an
-// unfinished guest of this name has to be looked at.
+// The marker is sent in the clone request. PVE writes the clone's configuration, including the
+// marker, once a disk is copied; until then there is only a stub with "lock: clone". This has three
+// consequences:
+//   - The owner of a stub is unknown until its clone ends.
+//   - After a lost response, only the marker shows whether the clone is ours. The request can
+//     safely be repeated for the same VMID, because PVE never creates a guest over an existing
+//     one.
+//   - Before cloning, every guest in the range that could turn out to be an unfinished guest
+//     with this name must be checked.
 
-// callGrace is how long a clone call may go on after its creation was
-// cancelled, so that its answer, the task to save, is not thrown away.
+// callGrace is how long a clone request may continue after the creation is canceled, so that its
+// response, the task to save, is not lost.
 const callGrace = 30 * time.Second
 
-// lookPause is the time between two looks at what PVE is still working on.
+// lookPause is the interval between polls of an operation that PVE is still running.
 const lookPause = time.Second
 
-// CloneSpec asks for a new guest, a clone of another one.
+// CloneSpec describes a guest to clone from a template.
 type CloneSpec struct {
-	// Kind is [guestconfig.KindVM] when it is empty.
+	// Kind defaults to [guestconfig.KindVM].
 	Kind guestconfig.Kind
-	// TemplateNode is where the template is. Template, its vmid, has to be
-	// outside the client's range.
+	// TemplateNode is the template's node. Template is its VMID, which must be outside the client's
+	// range.
 	TemplateNode string
 	Template     int
-	// Node is where the VM is to be, "" for the template's own node. Another
-	// one needs the template on a shared storage.
+	// Node is the target node, or "" for the template's node. Any other node requires the template
+	// to be on shared storage.
 	Node string
-	// Linked is a clone whose disks stand on the template's. It has no storage of its own.
+	// Linked requests a linked clone, whose disks are based on the template's. It has no storage of
+	// its own.
 	Linked bool
-	// Storage, Format and Pool are PVE's defaults when empty: the template's storages
-	// and formats, and no pool.
+	// Storage, Format and Pool default to the template's storages and formats, and no pool.
 	Storage, Format, Pool string
 	Name                  string
 	// Description is the user's text, without a marker.
 	Description string
-	// UID is the marker's, see [codec.NewUID].
+	// UID is the marker's UID. See [codec.NewUID].
 	UID string
-	// VMID is a free id in the client's range, 0 to allocate one.
+	// VMID is a free VMID in the client's range, or 0 to allocate one.
 	VMID int
-	// Progress receives what is being waited for and the lines of the clone's
-	// log. It may be nil.
+	// Progress receives status messages and the lines of the clone's log. It may be nil.
 	Progress func(line string)
 }
 
-// target is the node to name in the call: PVE wants none for its own.
+// target returns the request's target node. PVE expects none for the template's own node.
 func (s CloneSpec) target() string {
 	if s.Node == s.TemplateNode {
 		return ""
@@ -68,24 +68,23 @@ func (s CloneSpec) target() string {
 	return s.Node
 }
 
-// Created is what a creation has made.
+// Created is the result of creating a guest.
 type Created struct {
-	// Guest has a VMID whenever a guest of ours exists or may come to exist,
-	// beside an error too: it has to be saved, or it is lost.
+	// Guest has a VMID whenever a managed guest exists or may still appear, even if an error is
+	// returned. The caller must save it, or the guest is orphaned.
 	Guest proxmox.Guest
-	// Own is the permission for the first change, granted by the read that
-	// verified the clone. It is nil beside an error.
+	// Own is the permission for the first change, granted by the read that verified the clone. It
+	// is nil on error.
 	Own *proxmox.Owned
-	// Warnings are for the user: what PVE warned of, and what could not be
-	// proven.
+	// Warnings are for the user: PVE's warnings, and checks that could not be completed.
 	Warnings []string
-	// Namesakes name finished guests of ours, each with its uid, that have the name
-	// of the one that was made.
+	// Namesakes lists the finished managed guests that have the same name as the new one, each with
+	// its UID.
 	Namesakes []string
 }
 
-// UnfinishedError says that an earlier run began a guest of this name and did
-// not finish it. A second one would make the first an orphan.
+// UnfinishedError reports that an earlier run started creating a guest with this name and did not
+// finish. Creating a second one would orphan the first.
 type UnfinishedError struct {
 	Kind       guestconfig.Kind
 	VMID       int
@@ -98,17 +97,17 @@ func (e *UnfinishedError) Error() string {
 		"destroy it in Proxmox VE; no duplicate is created", proxmox.NameGuest(e.Kind, e.VMID, e.Name, e.Node), e.UID, e.VMID)
 }
 
-// CreateClone makes a VM: it waits for clones in the range that might turn out
-// to be this guest, refuses to make a second one ([*UnfinishedError]), takes an
-// id, clones, waits and verifies the marker, which then says "creating" until
-// the caller's last configuration write.
+// CreateClone creates a guest from a template. It waits for clones in the range that could turn out
+// to be this guest, and returns an [*UnfinishedError] rather than create a duplicate. It then
+// allocates a VMID, clones, waits and verifies the marker, which contains "creating" until the
+// caller's last configuration write.
 //
-// When the context ends in the middle the error is an [*apierrors.InterruptedError] and
-// Created.Guest is filled: [ResumeClone] goes on from there. After any
-// other error Created.Guest is filled if something of ours is, or may be, left.
+// If the context ends midway, the error is an [*apierrors.InterruptedError] and Created.Guest is
+// set; [ResumeClone] continues from there. After any other error, Created.Guest is set if a managed
+// guest was or may have been left behind.
 func CreateClone(ctx context.Context, c *proxmox.Client, s CloneSpec) (Created, error) {
 	if bounds := c.VMIDRange(); bounds.Contains(s.Template) {
-		return Created{}, fmt.Errorf("template %d is inside the range of guest ids %s, which is reserved for guests that the provider creates", s.Template, bounds)
+		return Created{}, fmt.Errorf("template %d is inside the VMID range %s, which is reserved for guests that the provider creates", s.Template, bounds)
 	}
 	kind, capability := guestconfig.KindVM, "vm.create"
 	if s.Kind == guestconfig.KindContainer {
@@ -132,42 +131,41 @@ func CreateClone(ctx context.Context, c *proxmox.Client, s CloneSpec) (Created, 
 	return carryOut(ctx, c, o)
 }
 
-// ContainerSpec asks for a new container, unpacked from a template.
+// ContainerSpec describes a container to create from an OS template.
 type ContainerSpec struct {
 	Node string
-	// Template is a volume of the content "vztmpl" that the node can read.
+	// Template is a volume of content type "vztmpl" that the node can read.
 	Template string
-	// Settings are configuration keys, volumes among them: "rootfs", "mp0", "net0" …
-	// "tags" are left to the caller's first write where there is a pool: PVE asks for
-	// the right to them on the guest alone, which is not in the pool yet.
+	// Settings are configuration keys, including volumes: "rootfs", "mp0", "net0" and so on. With a
+	// pool, "tags" is left to the caller's first write, because PVE checks that privilege only on
+	// the guest, which is not in the pool yet.
 	Settings map[string]string
 	Pool     string
-	// Name is the host name.
+	// Name is the hostname.
 	Name string
 	// Description is the user's text, without a marker.
 	Description string
-	// UID is the marker's, see [codec.NewUID]; Source too.
+	// UID and Source go into the marker. See [codec.NewUID].
 	UID, Source string
-	// Rests is the marker's, too.
+	// Rests also goes into the marker.
 	Rests bool
-	// VMID is a free id in the client's range, 0 to allocate one.
+	// VMID is a free VMID in the client's range, or 0 to allocate one.
 	VMID int
-	// Password and SSHKeys are root's inside; PVE keeps neither.
+	// Password and SSHKeys are for root in the container. PVE stores neither.
 	Password   string
 	SSHKeys    []string
 	Privileged bool
-	// Progress receives what is being waited for and the lines of the task's log.
-	// It may be nil.
+	// Progress receives status messages and the lines of the task log. It may be nil.
 	Progress func(line string)
 }
 
-// CreateContainer makes a container as [CreateClone] makes a VM: its marker
-// says "creating" until the caller's last configuration write.
+// CreateContainer creates a container. As with [CreateClone], its marker contains "creating" until
+// the caller's last configuration write.
 func CreateContainer(ctx context.Context, c *proxmox.Client, s ContainerSpec) (Created, error) {
 	o := order{
 		kind: guestconfig.KindContainer, node: s.Node, taskNode: s.Node, name: s.Name, description: s.Description,
 		uid: s.UID, source: s.Source, rests: s.Rests, vmid: s.VMID, pool: s.Pool, progress: s.Progress,
-		what: "unpack " + s.Template + " to", capability: "container.create", scope: privileges.Scope{},
+		what: "extract " + s.Template + " to", capability: "container.create", scope: privileges.Scope{},
 		call: func(ctx context.Context, vmid int, description string) (codec.UPID, error) {
 			settings := maps.Clone(s.Settings)
 			settings["hostname"], settings["description"] = s.Name, description
@@ -192,30 +190,30 @@ func CreateContainer(ctx context.Context, c *proxmox.Client, s ContainerSpec) (C
 	return carryOut(ctx, c, o)
 }
 
-// order is the making of one guest, of whatever kind and by whatever call.
+// order describes the creation of one guest, independent of its kind and of the API call.
 type order struct {
 	kind guestconfig.Kind
-	// node is where the guest is to be, taskNode where the task runs that makes it.
+	// node is the guest's target node. taskNode is the node that runs the create task.
 	node, taskNode string
-	// storages are those that the task writes to.
+	// storages are the storages that the task writes to.
 	storages               []string
 	name, description, uid string
-	// pool is "" for none. It need not be named in scope.
+	// pool is "" for none. It does not have to be listed in scope.
 	pool string
-	// source and rests are the marker's.
+	// source and rests go into the marker.
 	source string
 	rests  bool
-	// restores is set where a backup is unpacked.
+	// restores is set if the guest is restored from a backup.
 	restores bool
 	// vmid is 0 to allocate one.
 	vmid     int
 	progress func(line string)
-	// what says how the guest is made, before its name: clone template 9000 to.
+	// what names the operation in errors, before the guest's name: "clone template 9000 to".
 	what string
-	// capability is what the token needs, scope the objects that it needs it on.
+	// capability is what the token needs, and scope lists the objects that it needs it on.
 	capability string
 	scope      privileges.Scope
-	// call asks PVE to make the guest, the marker in its description.
+	// call sends the create request, with the marker in the description.
 	call func(ctx context.Context, vmid int, description string) (codec.UPID, error)
 }
 
@@ -225,7 +223,7 @@ func (o order) say(format string, args ...any) {
 	}
 }
 
-// checkOrder refuses, before any call, an id or a description that cannot be.
+// checkOrder rejects an invalid VMID or description before any request is sent.
 func checkOrder(c *proxmox.Client, o order) error {
 	bounds := c.VMIDRange()
 	switch {
@@ -234,17 +232,17 @@ func checkOrder(c *proxmox.Client, o order) error {
 	case o.vmid != 0 && !bounds.Contains(o.vmid):
 		return c.Gate.CheckRange(proxmox.Guest{Kind: o.kind, VMID: o.vmid, UID: o.uid})
 	}
-	// The longest id, so that a description that fits here fits every id.
+	// Check with the longest VMID, so that the description fits with any VMID.
 	_, err := codec.JoinDescription(o.description, o.marker(bounds.Last))
 	return err
 }
 
-// marker is the one that the guest has under an id until it is finished.
+// marker returns the marker that the guest has under vmid until it is finished.
 func (o order) marker(vmid int) codec.Marker {
 	return codec.Marker{UID: o.uid, VMID: vmid, Creating: true, Source: o.source, Rests: o.rests}
 }
 
-// carryOut makes what is ordered.
+// carryOut validates the request, checks for unfinished guests and creates the guest.
 func carryOut(ctx context.Context, c *proxmox.Client, o order) (Created, error) {
 	if err := checkOrder(c, o); err != nil {
 		return Created{}, err

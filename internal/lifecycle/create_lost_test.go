@@ -13,8 +13,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// TestCreateCloneLostAnswer: the answer to the clone call is lost. Whether PVE
-// has begun, the marker tells; no guest is made twice and none is lost.
+// TestCreateCloneLostAnswer loses the response to the clone request. The marker shows whether PVE
+// started the clone, so no guest is duplicated or orphaned.
 func TestCreateCloneLostAnswer(t *testing.T) {
 	t.Parallel()
 
@@ -72,8 +72,8 @@ func TestCreateCloneLostAnswer(t *testing.T) {
 	}
 }
 
-// TestCreateCloneNoWorker: PVE 9.2 writes the stub before it starts the worker, and
-// leaves it where that fails.
+// TestCreateCloneNoWorker covers PVE 9.2, which writes the stub before it starts the worker and
+// leaves it behind if that fails.
 func TestCreateCloneNoWorker(t *testing.T) {
 	t.Parallel()
 
@@ -103,8 +103,8 @@ func TestCreateCloneLostAnswerConfiguredID(t *testing.T) {
 	}
 }
 
-// TestCreateCloneLostAnswerInDoubt: an end while it is open whether the guest
-// exists names the guest.
+// TestCreateCloneLostAnswerInDoubt checks that the guest is returned if creation ends while it is
+// unknown whether the guest exists.
 func TestCreateCloneLostAnswerInDoubt(t *testing.T) {
 	t.Parallel()
 

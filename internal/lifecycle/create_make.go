@@ -18,37 +18,37 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
-// making is an order being carried out, over as many ids as it takes.
+// making creates one guest, trying as many VMIDs as needed.
 type making struct {
 	order
 
 	c        *proxmox.Client
 	found    proxmox.Census
 	warnings []string
-	// namesakes are finished guests of ours that have this one's name.
+	// namesakes are the finished managed guests that have the same name.
 	namesakes []string
 
-	// tried is the id that is tried.
+	// tried is the VMID currently being tried.
 	tried int
-	// lost is set when the answer to a call for this id was lost: that clone may
-	// have been made, may be under way, and may even begin late.
+	// lost is set if the response to a request for this VMID was lost. That clone may be finished,
+	// may be running, or may even start later.
 	lost bool
-	// begun is set while a clone for this id is known to have begun.
+	// begun is set while a clone for this VMID is known to have started.
 	begun bool
-	// refusal is why the last id could not be had. It was in no list, so that the
-	// token does not see all guests.
+	// refusal is why the last VMID was unavailable. That VMID was not listed, so the token cannot
+	// see all guests.
 	refusal error
 }
 
-// outcome is what came of one id.
+// outcome is the result of trying one VMID.
 type outcome int
 
 const (
-	// made: the guest is there, and carries our marker.
+	// made: the guest exists and has our marker.
 	made outcome = iota + 1
-	// taken: the id is somebody else's.
+	// taken: the VMID is in use by another guest.
 	taken
-	// again: nothing is there; the same call may be made again.
+	// again: nothing exists, so the same request may be sent again.
 	again
 )
 
@@ -76,7 +76,7 @@ func (k *making) run(ctx context.Context) (Created, error) {
 	}
 }
 
-// make calls for the guest until it is known what came of the id.
+// make repeats the create request until the outcome for the VMID is known.
 func (k *making) make(ctx context.Context) (outcome, error) {
 	var result outcome
 	err := k.c.Retry(ctx, func() (bool, error) {
@@ -87,7 +87,7 @@ func (k *making) make(ctx context.Context) (outcome, error) {
 	return result, err
 }
 
-// ask makes the call, when there is room for one more, and waits for its task.
+// ask sends the create request once the limiter allows it, and waits for its task.
 func (k *making) ask(ctx context.Context) error {
 	description, err := codec.JoinDescription(k.description, k.marker(k.tried))
 	if err != nil {
@@ -114,7 +114,7 @@ func (k *making) askNow(ctx context.Context, description string) error {
 	return err
 }
 
-// withGrace outlives its parent by callGrace.
+// withGrace returns a context that outlives its parent by callGrace.
 func withGrace(parent context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(parent))
 	stop := context.AfterFunc(parent, func() {
@@ -130,8 +130,8 @@ func withGrace(parent context.Context) (context.Context, context.CancelFunc) {
 	}
 }
 
-// decide says what an attempt that ended with err means. Only what is known not
-// to have begun is judged by its error; everything else is looked at.
+// decide determines the outcome of an attempt that ended with err. The error alone is enough only
+// if the creation is known not to have started; otherwise the guest is read.
 func (k *making) decide(ctx context.Context, err error) (outcome, error) {
 	var interrupted *apierrors.InterruptedError
 	switch {
@@ -151,10 +151,10 @@ func (k *making) decide(ctx context.Context, err error) (outcome, error) {
 	}
 }
 
-// resolve looks at what there is after an attempt that began, or may have. PVE
-// undoes a clone that fails. Where nothing is to be seen the same call is made
-// again, unless its error would come again: should a lost one arrive after all,
-// it is for the same id and has the same marker, and only one of them is made.
+// resolve reads the guest after an attempt that started, or may have. PVE rolls back a failed
+// clone. If nothing exists, the request is repeated unless the error is permanent. This is safe: if
+// a lost request arrives late, it has the same VMID and marker, and only one of the two creates a
+// guest.
 func (k *making) resolve(ctx context.Context, cause error) (outcome, error) {
 	guest := k.guest()
 	guest.Node = k.taskNode
@@ -167,9 +167,9 @@ func (k *making) resolve(ctx context.Context, cause error) (outcome, error) {
 	var failed *apierrors.TaskError
 	switch {
 	case s.Ownership().Owned() && s.Config().Lock() != "":
-		return 0, fmt.Errorf("%w; it is left behind with its lock (%s)", cause, s.Config().Lock())
+		return 0, fmt.Errorf("%w; the guest was left behind and is still locked (%s)", cause, s.Config().Lock())
 	case s.Ownership().Owned() && !passing && errors.As(cause, &failed):
-		return 0, fmt.Errorf("%w; it is left behind", cause)
+		return 0, fmt.Errorf("%w; the guest was left behind", cause)
 	case s.Ownership().Owned():
 		return made, nil
 	case s.Ownership() == proxmox.Unreachable:
@@ -192,10 +192,10 @@ func (k *making) resolve(ctx context.Context, cause error) (outcome, error) {
 	}
 }
 
-// leftover handles a volume that an earlier guest with this id has left on a storage, where
-// Proxmox VE wants the same name, as for a cloud-init drive. An automatic id skips it.
+// leftover handles a volume that an earlier guest with this VMID left on a storage, when PVE needs
+// the same volume name, as for a cloud-init drive. Automatic allocation skips the VMID.
 func (k *making) leftover(cause error) (outcome, error) {
-	err := fmt.Errorf("no guest has VMID %d, but a leftover volume does: delete it with \"pvesm free\" if nothing uses it: %w", k.tried, cause)
+	err := fmt.Errorf("no guest has VMID %d, but a leftover volume with that VMID exists: if nothing uses it, delete it with \"pvesm free\": %w", k.tried, cause)
 	if k.vmid != 0 {
 		return 0, err
 	}
@@ -203,15 +203,15 @@ func (k *making) leftover(cause error) (outcome, error) {
 	return taken, nil
 }
 
-// remains tells of the stub that PVE writes before it starts the worker, and leaves
-// behind for ever where that fails. Its lock keeps any token from destroying it.
+// remains returns the warning about the stub that PVE writes before it starts the worker, and never
+// removes if the worker fails to start. Its lock prevents any token from destroying it.
 func (k *making) remains(s proxmox.Sight) string {
 	tool := map[guestconfig.Kind]string{guestconfig.KindVM: "qm", guestconfig.KindContainer: "pct"}[k.kind]
-	return fmt.Sprintf("Proxmox VE failed to create %[1]s %[2]d, and has left an empty entry that is locked: to remove it, run \"%[3]s unlock %[2]d && %[3]s "+
-		"destroy %[2]d\" on node %[4]s", k.kind, k.tried, tool, s.Node())
+	return fmt.Sprintf("Proxmox VE failed to create %[1]s %[2]d and left an empty, locked entry behind: to remove it, run \"%[3]s unlock "+
+		"%[2]d && %[3]s destroy %[2]d\" on node %[4]s", k.kind, k.tried, tool, s.Node())
 }
 
-// failed reports an error, and the guest if there is or may be one.
+// failed returns the error, together with the guest if one exists or may exist.
 func (k *making) failed(ctx context.Context, err error) (Created, error) {
 	k.c.IDs.Release(k.tried)
 	if !k.lost && !k.begun {
@@ -228,7 +228,7 @@ func (k *making) explain(err error) error {
 	return fmt.Errorf("%s %s: %w", k.what, proxmox.NameGuest(k.kind, k.tried, k.name, k.node), err)
 }
 
-// scopeNow are the objects that the order is about, with the id that was tried.
+// scopeNow returns the request's privilege scope, including the current VMID.
 func (k *making) scopeNow() privileges.Scope {
 	scope := maps.Clone(k.scope)
 	scope["vmid"] = []string{strconv.Itoa(k.tried)}
@@ -239,7 +239,7 @@ func (k *making) guest() proxmox.Guest {
 	return proxmox.Guest{Kind: k.kind, VMID: k.tried, Node: k.node, UID: k.uid}
 }
 
-// verify reads the clone: it has to be where it was asked for, and ours.
+// verify reads the new guest and checks that it is on the requested node and has our marker.
 func (k *making) verify(ctx context.Context) (Created, error) {
 	k.begun = true
 	own, err := k.c.Gate.Own(ctx, k.guest())
@@ -252,7 +252,7 @@ func (k *making) verify(ctx context.Context) (Created, error) {
 	return done, nil
 }
 
-// created completes what is known of a guest from the read that granted own.
+// created fills in the guest's identity from the read that granted own.
 func created(guest proxmox.Guest, own *proxmox.Owned, warnings []string) Created {
 	guest.Node = own.Node()
 	guest.SMBIOSUUID = own.Config().SMBIOSUUID()

@@ -31,12 +31,12 @@ func TestAllocatorExhausted(t *testing.T) {
 	}
 }
 
-// cluster is a PVE that clones at once, and refuses an id that is taken.
+// cluster is a fake PVE that clones instantly and rejects a VMID that is in use.
 type cluster struct {
 	mu     sync.Mutex
 	calls  map[string]int
 	guests map[string]map[string]string
-	// hidden are ids that the token does not see.
+	// hidden are the VMIDs that the token cannot see.
 	hidden map[string]bool
 }
 
@@ -85,8 +85,8 @@ func (p *cluster) probe(vmid string) pvetest.Step {
 	return s
 }
 
-// TestParallelCreations: fifty at once share the reading of the cluster, and
-// each gets an id of its own, past the ids that are taken unseen.
+// TestParallelCreations checks that fifty concurrent creations share the cluster reads, and that
+// each gets its own VMID, skipping those of hidden guests.
 func TestParallelCreations(t *testing.T) {
 	t.Parallel()
 

@@ -12,28 +12,27 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// RestoreSpec asks for a new guest that is made from a backup.
+// RestoreSpec describes a guest to restore from a backup.
 type RestoreSpec struct {
 	Kind guestconfig.Kind
 	Node string
-	// Archive is a volume of the content "backup" that the node can read.
+	// Archive is a volume of content type "backup" that the node can read.
 	Archive string
-	// Storage is for all volumes; "" leaves a VM's where the backup had them.
+	// Storage receives all volumes. If it is "", a VM's volumes go to the storages recorded in the
+	// backup.
 	Storage, Pool, Name string
 	// Description is the user's text, without a marker.
 	Description string
-	// UID is the marker's, see [codec.NewUID].
+	// UID is the marker's UID. See [codec.NewUID].
 	UID string
-	// VMID is a free id in the client's range, 0 to allocate one.
+	// VMID is a free VMID in the client's range, or 0 to allocate one.
 	VMID int
-	// Progress receives what is being waited for and the lines of the task's log.
-	// It may be nil.
+	// Progress receives status messages and the lines of the task log. It may be nil.
 	Progress func(line string)
 }
 
-// Restore makes a guest from a backup as [CreateClone] makes one of a template: its marker,
-// which takes the place of the one in the backup, says "creating" until the caller's last
-// configuration write.
+// Restore creates a guest from a backup. Its marker replaces the one in the backup and, as with
+// [CreateClone], contains "creating" until the caller's last configuration write.
 func Restore(ctx context.Context, c *proxmox.Client, s RestoreSpec) (Created, error) {
 	o := order{
 		kind: s.Kind, node: s.Node, taskNode: s.Node, restores: true,
@@ -59,10 +58,10 @@ func Restore(ctx context.Context, c *proxmox.Client, s RestoreSpec) (Created, er
 	return carryOut(ctx, c, o)
 }
 
-// clear removes what PVE leaves of a VM that it could not restore: one with nothing, not
-// even a marker. Our own task made it, so that it gets ours first, and is destroyed as any
-// other. What the token may not read, as rights through a pool end before it, is told. It
-// returns what is there then.
+// clear removes the empty, unmarked VM that PVE leaves behind after a failed restore. Our own task
+// created it, so it is marked first and then destroyed like any managed guest. If the token cannot
+// access it, because privileges granted through a pool do not cover it, clear adds a warning. It
+// returns the resulting observation.
 func (k *making) clear(ctx context.Context, s proxmox.Sight, cause error) proxmox.Sight {
 	var failed *apierrors.TaskError
 	isLeft := s.Ownership() == proxmox.Unreadable || s.Ownership() == proxmox.Stub && s.Config().IsBlank()
@@ -74,8 +73,8 @@ func (k *making) clear(ctx context.Context, s proxmox.Sight, cause error) proxmo
 		_, err = Destroy(ctx, k.c, k.guest(), DestroyOptions{})
 	}
 	if err != nil {
-		k.warnings = append(k.warnings, fmt.Sprintf("Proxmox VE has left an empty VM behind where it could not restore one: "+
-			"to remove it, run \"qm destroy %d\" on node %s", k.tried, k.node))
+		k.warnings = append(k.warnings, fmt.Sprintf("Proxmox VE left an empty VM behind after the failed restore: to remove it, run \"qm "+
+			"destroy %d\" on node %s", k.tried, k.node))
 		k.begun = false
 		return s
 	}

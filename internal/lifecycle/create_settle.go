@@ -13,9 +13,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// settle waits for what is being cloned in the range by other processes and has
-// no name yet, then looks for an unfinished guest of this name. A provider that
-// was killed in the middle of a clone leaves such a one: PVE goes on with it.
+// settle waits for other processes' clones in the range that have no name yet, then checks for an
+// unfinished guest with this name. A provider that is killed during a clone leaves such a guest,
+// because PVE continues the clone.
 func settle(ctx context.Context, c *proxmox.Client, o order) (*settling, error) {
 	s := &settling{c: c, order: o}
 	for first := true; ; first = false {
@@ -24,11 +24,11 @@ func settle(ctx context.Context, c *proxmox.Client, o order) (*settling, error) 
 			return s, nil
 		}
 		if err == nil {
-			o.say("waiting for what is being cloned in the range: %s", s.names())
+			o.say("waiting for other clones in the VMID range to finish: %s", s.names())
 			err = c.Clock.Sleep(ctx, lookPause)
 		}
 		if err != nil && ctx.Err() != nil && len(s.open) > 0 {
-			return nil, fmt.Errorf("%s may be the guest %q of an earlier run and is still being cloned, so no duplicate was created: %w",
+			return nil, fmt.Errorf("%s is still being cloned and may be the guest %q from an earlier run, so no duplicate was created: %w",
 				s.names(), o.name, err)
 		}
 		if err != nil {
@@ -37,18 +37,18 @@ func settle(ctx context.Context, c *proxmox.Client, o order) (*settling, error) 
 	}
 }
 
-// settling looks, in rounds, at what may be an unfinished guest.
+// settling repeatedly checks the guests that could be an unfinished guest.
 type settling struct {
 	order
 
 	c    *proxmox.Client
 	seen proxmox.Scan
-	// unasked means that the running clones were not asked for.
+	// unasked is set if the running clone tasks were not listed.
 	unasked bool
-	// open are the ids that the last round could not decide.
+	// open are the VMIDs that the last round left undecided.
 	open     map[int]bool
 	warnings []string
-	// namesakes are finished guests of ours that have the new one's name.
+	// namesakes are the finished managed guests that have the same name as the new one.
 	namesakes []string
 }
 
@@ -58,7 +58,7 @@ func (s *settling) names() string {
 	for i, vmid := range ids {
 		names[i] = fmt.Sprintf("%s %d", s.kind, vmid)
 		if vmid == 0 {
-			names[i] = "a clone that has just begun"
+			names[i] = "a guest whose clone just started"
 		}
 	}
 	return strings.Join(names, ", ")
@@ -67,12 +67,12 @@ func (s *settling) names() string {
 func (s *settling) round(ctx context.Context, first bool) error {
 	seen, err := s.look(ctx, first)
 	if err != nil {
-		return fmt.Errorf("look for an unfinished guest named %q: %w", s.name, err)
+		return fmt.Errorf("check for an unfinished guest named %q: %w", s.name, err)
 	}
 	s.seen = seen
 	nodes, err := s.candidates(ctx)
 	if err != nil {
-		return fmt.Errorf("look for an unfinished guest named %q: %w", s.name, err)
+		return fmt.Errorf("check for an unfinished guest named %q: %w", s.name, err)
 	}
 	open := map[int]bool{}
 	for _, vmid := range slices.Sorted(maps.Keys(nodes)) {
@@ -88,11 +88,10 @@ func (s *settling) round(ctx context.Context, first bool) error {
 	return nil
 }
 
-// look lists what there is. A token that sees all guests sees a clone from its
-// first moment on, since PVE writes the stub before it begins: then the list
-// that found the template does for the first round, and the running tasks are
-// asked for only where there is a stub to explain. Rights through a pool show a
-// clone when it is done.
+// look lists the guests and running clones. PVE writes the stub before it starts cloning, so a
+// token that sees all guests sees a clone from the start. For such a token, the first round reuses
+// the list that found the template, and running tasks are listed only if there is a stub. With
+// privileges through a pool, a clone is visible only once it is done.
 func (s *settling) look(ctx context.Context, first bool) (proxmox.Scan, error) {
 	s.unasked = false
 	if !first {
@@ -107,9 +106,9 @@ func (s *settling) look(ctx context.Context, first bool) (proxmox.Scan, error) {
 	return proxmox.Scan{Census: found}, err
 }
 
-// candidates are the ids to look at with their nodes: clones that run, and
-// guests of this name or of none. A new guest is listed without its name for up
-// to ten seconds, and a guest on a dead node after some minutes.
+// candidates returns the VMIDs to check, with their nodes: running clones, and guests with this
+// name or no name. A new guest is listed without a name for up to ten seconds, and so is a guest
+// whose node has been down for some minutes.
 func (s *settling) candidates(ctx context.Context) (map[int]string, error) {
 	nodes := map[int]string{}
 	for vmid := range s.seen.Cloning {
@@ -130,9 +129,9 @@ func (s *settling) candidates(ctx context.Context) (map[int]string, error) {
 	return nodes, nil
 }
 
-// mayBeNamed reports whether a listed guest has a name, or none yet. What the cluster's list
-// calls otherwise is looked up in the node's, see [proxmox.View.Current]. Templates count
-// only for a client that makes them.
+// mayBeNamed reports whether a listed guest has the given name, or no name yet. If the cluster's
+// list shows another name, the node's list is checked; see [proxmox.View.Current]. Templates count
+// only for a client that creates templates.
 func mayBeNamed(ctx context.Context, c *proxmox.Client, guest proxmox.Resource, name string) (bool, error) {
 	fits := func(guest proxmox.Resource) bool {
 		return (!bool(guest.Template) || c.OfTemplates()) && (unnamed(guest) || guest.Name == name)
@@ -144,18 +143,18 @@ func mayBeNamed(ctx context.Context, c *proxmox.Client, guest proxmox.Resource, 
 	return fits(guest), err
 }
 
-// placeholder is what a node's list calls a guest without a name.
+// placeholder returns the name that a node's list shows for an unnamed guest.
 func placeholder(kind guestconfig.Kind, vmid int) string {
 	return map[guestconfig.Kind]string{guestconfig.KindVM: "VM ", guestconfig.KindContainer: "CT"}[kind] + strconv.Itoa(vmid)
 }
 
-// unnamed reports whether the cluster's list has no name of a guest's own.
+// unnamed reports whether the cluster's list shows no real name for the guest.
 func unnamed(guest proxmox.Resource) bool {
 	return guest.Name == "" || guest.Name == placeholder(guestconfig.Kind(guest.Type), guest.VMID)
 }
 
-// examine looks at one candidate. It is undecided while a running clone may
-// make it the one.
+// examine checks one candidate. It is undecided while a running clone could still turn it into the
+// unfinished guest.
 func (s *settling) examine(ctx context.Context, vmid int, node string) (undecided bool, _ error) {
 	if vmid == 0 {
 		return true, nil
@@ -167,20 +166,20 @@ func (s *settling) examine(ctx context.Context, vmid int, node string) (undecide
 	case apierrors.IsNotFound(err) && !s.seen.Cloning[vmid]:
 		return s.examineElsewhere(ctx, vmid, node)
 	case apierrors.IsNotFound(err), apierrors.IsPermission(err):
-		// A clone that has not come to its stub yet, or that a token with rights
-		// through a pool may read only when it is done: PVE adds it to the pool
-		// last. Without a clone that runs it is gone, or not to be read at all.
+		// Either the clone has not written its stub yet, or the token has its privileges through a
+		// pool, to which PVE adds the guest last. If no clone is running, the guest is gone or
+		// permanently unreadable.
 		return s.seen.Cloning[vmid], nil
 	case apierrors.IsUnavailable(err):
 		s.silent(node)
 		return false, nil
 	default:
-		return false, fmt.Errorf("look for an unfinished guest named %q: %w", s.name, err)
+		return false, fmt.Errorf("check for an unfinished guest named %q: %w", s.name, err)
 	}
 }
 
-// examineElsewhere looks at a candidate that is not where it was listed: it may have
-// been moved meanwhile.
+// examineElsewhere checks a candidate that is not on its listed node, because it may have been
+// migrated.
 func (s *settling) examineElsewhere(ctx context.Context, vmid int, node string) (undecided bool, _ error) {
 	config, err := s.c.ConfigElsewhere(ctx, proxmox.Resource{Type: string(s.kind), VMID: vmid, Node: node})
 	switch {
@@ -188,20 +187,21 @@ func (s *settling) examineElsewhere(ctx context.Context, vmid int, node string) 
 		s.silent(node)
 		return false, nil
 	case err != nil:
-		return false, fmt.Errorf("look for an unfinished guest named %q: %w", s.name, err)
+		return false, fmt.Errorf("check for an unfinished guest named %q: %w", s.name, err)
 	case config == nil:
 		return false, nil
 	}
 	return s.judge(config)
 }
 
-// silent warns of what could not be proven.
+// silent warns that a node could not be checked.
 func (s *settling) silent(node string) {
-	s.warnings = appendNew(s.warnings, fmt.Sprintf("node %s does not respond, so the provider cannot check it for an unfinished %q of an earlier run",
+	s.warnings = appendNew(s.warnings, fmt.Sprintf("node %s does not respond, so the provider cannot check it for an unfinished guest "+
+		"named %q from an earlier run",
 		node, s.name))
 }
 
-// appendNew says a thing once.
+// appendNew appends text unless the list already contains it.
 func appendNew(list []string, text string) []string {
 	if slices.Contains(list, text) {
 		return list
@@ -209,8 +209,7 @@ func appendNew(list []string, text string) []string {
 	return append(list, text)
 }
 
-// Reopened is the source in the marker of a guest that was finished, and is stopped for a
-// change.
+// Reopened is the marker source of a finished guest that has been stopped for a change.
 const Reopened = "changing"
 
 func (s *settling) judge(config *guestconfig.Config) (undecided bool, _ error) {
@@ -225,7 +224,7 @@ func (s *settling) judge(config *guestconfig.Config) (undecided bool, _ error) {
 	if name != "" || config.Lock() == "destroyed" || !proxmox.IsStub(proxmox.Guest{}, config) {
 		return false, nil
 	}
-	// A stub without a running clone is one that just ended, or is nobody's for
-	// ever: its worker was killed.
+	// If no clone is running for a stub, either it just ended, or its worker was killed and the
+	// stub will never have an owner.
 	return s.unasked || s.seen.Cloning[config.VMID] || !s.open[config.VMID], nil
 }

@@ -12,8 +12,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// TestCreateCloneFindsUnfinished: a provider that was killed left a guest of
-// this name. No second one is made.
+// TestCreateCloneFindsUnfinished checks that no duplicate is created if a killed provider left a
+// guest with this name.
 func TestCreateCloneFindsUnfinished(t *testing.T) {
 	t.Parallel()
 
@@ -70,8 +70,8 @@ func TestCreateCloneFindsUnfinished(t *testing.T) {
 	}
 }
 
-// TestCreateCloneIgnoresOthers: what cannot be an unfinished guest of this name
-// costs no wait and no error.
+// TestCreateCloneIgnoresOthers checks that a guest that cannot be an unfinished one with this name
+// causes no wait and no error.
 func TestCreateCloneIgnoresOthers(t *testing.T) {
 	t.Parallel()
 

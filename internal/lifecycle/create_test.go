@@ -26,23 +26,23 @@ func webSpec() CloneSpec {
 	return CloneSpec{TemplateNode: "pve1", Template: 9000, Name: "web", Description: "hello", UID: pvetest.UIDA}
 }
 
-// poor is a token that does not see all guests.
+// poor returns the permissions of a token that cannot see all guests.
 func poor() pvetest.Step {
 	return pvetest.On(permissions).Data(map[string]any{"/pool/lab": map[string]any{"VM.Audit": 1}})
 }
 
-// quiet is a cluster in which nothing is being cloned, and these guests are.
+// quiet returns the steps for a cluster with these guests and no running clones.
 func quiet(guests ...map[string]any) []pvetest.Step { return pvetest.Steps(poor(), still(guests...)) }
 
-// still is [quiet] when it is looked at again.
+// still returns the steps of [quiet] for a repeated scan.
 func still(guests ...map[string]any) []pvetest.Step {
 	return pvetest.Steps(pvetest.On(listTasks).Data(nil), pvetest.On(pvetest.ListGuests).Data(guests))
 }
 
-// begins is a clone to the id that PVE accepts.
+// begins returns a clone request for the VMID that PVE accepts.
 func begins(id string) pvetest.Step { return pvetest.On(clone).With("newid", id).Data(cloneUPID) }
 
-// tasksOf is a task list.
+// tasksOf builds a task list.
 func tasksOf(upids ...string) []map[string]any {
 	var tasks []map[string]any
 	for _, upid := range upids {
@@ -51,7 +51,7 @@ func tasksOf(upids ...string) []map[string]any {
 	return tasks
 }
 
-// cloneLog is the log of a running clone.
+// cloneLog returns the log of a running clone.
 func cloneLog(upid, id string) pvetest.Step {
 	return pvetest.On("GET /nodes/pve1/tasks/" + upid + "/log?limit=10&start=0").
 		Data([]map[string]any{{"n": 1, "t": "creating a clone of VM 9000 with ID " + id}})
@@ -129,7 +129,7 @@ func TestCreateCloneRefusesBeforeAnyCall(t *testing.T) {
 	}
 }
 
-// TestCreateCloneIDs: an id that is somebody else's is never adopted.
+// TestCreateCloneIDs checks that a VMID in use by another guest is never adopted.
 func TestCreateCloneIDs(t *testing.T) {
 	t.Parallel()
 
@@ -194,7 +194,7 @@ func TestCreateCloneConfiguredIDIsTaken(t *testing.T) {
 	}
 }
 
-// TestCreateCloneFails: nothing is left behind unless it is named.
+// TestCreateCloneFails checks that any guest left behind by a failure is returned.
 func TestCreateCloneFails(t *testing.T) {
 	t.Parallel()
 
@@ -243,8 +243,8 @@ func TestCreateCloneFails(t *testing.T) {
 	}
 }
 
-// TestCreateCloneLocks: a lost race for a lock is no error, and the same id is
-// asked for again.
+// TestCreateCloneLocks checks that lock contention is not an error, and that the same VMID is
+// retried.
 func TestCreateCloneLocks(t *testing.T) {
 	t.Parallel()
 

@@ -8,13 +8,13 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// nodeLists is a node's own list, which reads each name in the configuration.
+// nodeLists returns a node's own guest list, which takes each name from the configuration.
 func nodeLists(node string, vmid int, name string) pvetest.Step {
 	return pvetest.On("GET /nodes/" + node + "/qemu").Data([]any{map[string]any{"vmid": vmid, "name": name, "status": "stopped"}})
 }
 
-// TestCreateCloneOfATokenThatSeesAll: the list that found the template is the
-// only one. Where it shows a stub, the running clones are asked for.
+// TestCreateCloneOfATokenThatSeesAll checks that the list that found the template is reused, and
+// that running clones are listed only if it shows a stub.
 func TestCreateCloneOfATokenThatSeesAll(t *testing.T) {
 	t.Parallel()
 

@@ -11,34 +11,33 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// VMSpec asks for a new VM that is no clone.
+// VMSpec describes a VM to create without a template.
 type VMSpec struct {
 	Node string
-	// Settings are configuration keys, volumes among them: "scsi0", "ide2", "net0" …
-	// "tags" are left to the caller's first write where there is a pool: PVE asks for
-	// the right to them on the guest alone, which is not in the pool yet.
+	// Settings are configuration keys, including volumes: "scsi0", "ide2", "net0" and so on. With a
+	// pool, "tags" is left to the caller's first write, because PVE checks that privilege only on
+	// the guest, which is not in the pool yet.
 	Settings map[string]string
 	Pool     string
 	Name     string
 	// Description is the user's text, without a marker.
 	Description string
-	// UID is the marker's, see [codec.NewUID].
+	// UID is the marker's UID. See [codec.NewUID].
 	UID string
-	// VMID is a free id in the client's range, 0 to allocate one.
+	// VMID is a free VMID in the client's range, or 0 to allocate one.
 	VMID int
-	// Progress receives what is being waited for and the lines of the task's log.
-	// It may be nil.
+	// Progress receives status messages and the lines of the task log. It may be nil.
 	Progress func(line string)
 }
 
-// CreateVM makes a VM as [CreateClone] does: its marker says "creating" until the
-// caller's last configuration write. PVE writes the configuration when all volumes are
-// there, and removes them when one cannot be made.
+// CreateVM creates a VM without a template. As with [CreateClone], its marker contains "creating"
+// until the caller's last configuration write. PVE writes the configuration once all volumes exist,
+// and removes them if one cannot be created.
 func CreateVM(ctx context.Context, c *proxmox.Client, s VMSpec) (Created, error) {
 	o := order{
 		kind: guestconfig.KindVM, node: s.Node, taskNode: s.Node, storages: storagesOf(s.Settings),
 		name: s.Name, description: s.Description, uid: s.UID, vmid: s.VMID, pool: s.Pool, progress: s.Progress,
-		what: "make", capability: "vm.create-without-template", scope: privileges.Scope{},
+		what: "create", capability: "vm.create-without-template", scope: privileges.Scope{},
 		call: func(ctx context.Context, vmid int, description string) (codec.UPID, error) {
 			if err := checkImportSources(ctx, c, s.Node, s.Settings); err != nil {
 				return codec.UPID{}, err
@@ -56,7 +55,7 @@ func CreateVM(ctx context.Context, c *proxmox.Client, s VMSpec) (Created, error)
 	return carryOut(ctx, c, o)
 }
 
-// storagesOf are the storages that a new VM's disks are made on.
+// storagesOf returns the storages on which a new VM's disks are created.
 func storagesOf(settings map[string]string) []string {
 	var storages []string
 	for _, slot := range slices.Sorted(maps.Keys(settings)) {

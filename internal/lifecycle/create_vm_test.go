@@ -63,7 +63,8 @@ func TestCreateVM(t *testing.T) {
 	}
 }
 
-// TestCreateVMAfterAKill: what another process is just making may be this VM.
+// TestCreateVMAfterAKill checks that a VM still being created by another process is recognized as
+// this one.
 func TestCreateVMAfterAKill(t *testing.T) {
 	t.Parallel()
 
@@ -82,7 +83,7 @@ func TestCreateVMAfterAKill(t *testing.T) {
 	}
 }
 
-// TestCreateVMFails: PVE takes back all that a creation has made before it failed.
+// TestCreateVMFails checks that PVE rolls back everything that a failed creation created.
 func TestCreateVMFails(t *testing.T) {
 	t.Parallel()
 
@@ -108,7 +109,7 @@ func TestCreateVMFails(t *testing.T) {
 	}
 }
 
-// volumesOf lists the disk images on the storage that the tests make disks on.
+// volumesOf lists the disk images on the storage that the tests create disks on.
 func volumesOf(t *testing.T, lab *pvelab.Lab) []string {
 	t.Helper()
 
@@ -123,8 +124,8 @@ func volumesOf(t *testing.T, lab *pvelab.Lab) []string {
 	return names
 }
 
-// TestConfigureImports: a disk that is a copy of an image is made in a task, and one that
-// cannot be leaves nothing.
+// TestConfigureImports checks that a disk is imported from an image in a task, and that a failed
+// import leaves nothing behind.
 func TestConfigureImports(t *testing.T) {
 	t.Parallel()
 

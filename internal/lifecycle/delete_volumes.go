@@ -9,8 +9,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// DeleteVolumes removes disks from a VM and deletes their volumes. slots picks them from the
-// configuration that the gate read; none makes no call.
+// DeleteVolumes removes disks from a VM and deletes their volumes. slots selects them from the
+// configuration that the gate read. If it selects none, no request is sent.
 func DeleteVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, slots func(*guestconfig.Config) []string) error {
 	var tried proxmox.ConfigUpdate
 	before, err := perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
@@ -22,7 +22,7 @@ func DeleteVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 	return revertRejected(ctx, c, guest, before, tried, err)
 }
 
-// deleteVolumes makes a change whose deleted keys are volumes, and waits for it.
+// deleteVolumes applies an update whose deleted keys are volumes, and waits for its task.
 func deleteVolumes(ctx context.Context, c *proxmox.Client, own *proxmox.Owned, update proxmox.ConfigUpdate) error {
 	volumes, err := c.Gate.OwnVolumes(ctx, own, update.Delete...)
 	if err != nil {
@@ -35,7 +35,8 @@ func deleteVolumes(ctx context.Context, c *proxmox.Client, own *proxmox.Owned, u
 	return err
 }
 
-// UnusedSlotsOf picks the unused slots that hold some volumes, for [DeleteVolumes].
+// UnusedSlotsOf returns a selector for [DeleteVolumes] that picks the unused slots containing the
+// given volumes.
 func UnusedSlotsOf(volids ...string) func(*guestconfig.Config) []string {
 	return func(config *guestconfig.Config) []string {
 		unused := config.Unused()

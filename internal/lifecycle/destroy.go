@@ -13,7 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
-// DestroyOptions is how to destroy a guest.
+// DestroyOptions configures [Destroy].
 type DestroyOptions struct {
 	// ShutdownTimeout and ForceStop are as in [PowerOptions].
 	ShutdownTimeout time.Duration
@@ -21,42 +21,43 @@ type DestroyOptions struct {
 	// Purge and DestroyUnreferencedDisks are as in [proxmox.DeleteOptions].
 	Purge                    bool
 	DestroyUnreferencedDisks bool
-	// HA and Replicas are what goes with the guest: the HA manager manages it, and its
-	// volumes are copied to these nodes. PVE destroys no guest with either.
+	// HA is set if HA manages the guest, and Replicas lists the nodes that its volumes are
+	// replicated to. Both are removed first, because PVE does not destroy a guest that has either.
 	HA       bool
 	Replicas []string
-	// Task is the clone that was not waited for to its end, if there is one:
-	// a half-made guest is destroyed when PVE is done with it.
+	// Task is a clone task that may still be running, if any. The incomplete guest is destroyed
+	// once the task ends.
 	Task codec.UPID
-	// Check is asked right before each call that destroys, with what the gate
-	// read, and refuses by its error. It may be nil.
+	// Check is called right before each destroy request, with the configuration that the gate read.
+	// An error aborts the destroy. It may be nil.
 	Check func(*guestconfig.Config) error
-	// Progress receives the lines of the tasks' logs. It may be nil.
+	// Progress receives the lines of the task logs. It may be nil.
 	Progress func(line string)
 }
 
-// Destroyed is how a destruction ended well.
+// Destroyed is the result of a successful destroy.
 type Destroyed struct {
-	// Stranger is set when the guest was gone and another had its id, which was
-	// left alone.
+	// Stranger is set if the guest was already gone and another guest had its VMID. That guest was
+	// left untouched.
 	Stranger *proxmox.OwnershipError
-	// Warnings are PVE's own, such as of a volume that could not be removed.
+	// Warnings come from PVE, for example about a volume that could not be removed.
 	Warnings []string
 }
 
-// ErrProtected says that a guest is protected against its destruction.
-var ErrProtected = errors.New("the guest is protected: set protection to off first")
+// ErrProtected reports that the guest's protection flag prevents destroying it.
+var ErrProtected = errors.New("the guest is protected: turn off protection first")
 
-// protected reports whether PVE refuses to destroy a guest and to change its volumes.
+// protected reports whether the protection flag is set, so that PVE will not destroy the guest or
+// change its volumes.
 func protected(c *guestconfig.Config) bool { return c.Get("protection") == "1" }
 
-// AbandonedError is a guest whose lock nobody will lift: the task that took it
-// is no more, as when its node restarted in the middle of a clone.
+// AbandonedError reports a stale lock: the task that took it no longer runs, for example because
+// the node restarted during a clone.
 type AbandonedError struct {
 	Kind guestconfig.Kind
 	VMID int
 	Node string
-	// Err says how the guest was found.
+	// Err describes the state in which the guest was found.
 	Err error
 }
 
@@ -65,16 +66,16 @@ func (e *AbandonedError) Error() string {
 		e.Err, proxmox.NameGuest(e.Kind, e.VMID, "", e.Node), e.Kind.Tool(), e.VMID)
 }
 
-// Unwrap returns how the guest was found.
+// Unwrap returns Err.
 func (e *AbandonedError) Unwrap() error { return e.Err }
 
-// Destroy destroys a guest of ours and its disks, stopping it if it runs. A
-// guest that is gone, at whatever step, is a success, and so is a stranger under
-// its id, which is left alone. It waits for locks as long as the context lives.
+// Destroy destroys a managed guest and its disks, stopping it if necessary. It succeeds if the
+// guest turns out to be gone at any step, or if another guest has its VMID; that guest is left
+// untouched. It waits for locks until the context ends.
 //
-// The destruction is asked for before the stop: PVE refuses it while the guest
-// runs, but first if the guest is protected or managed by HA. So nothing is
-// stopped that will not be destroyed, and a stopped guest costs two calls.
+// The destroy request is sent before the stop. PVE rejects it for a running guest, but checks
+// protection and HA first. So a guest is never stopped unless it can be destroyed, and a stopped
+// guest takes only two requests.
 func Destroy(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o DestroyOptions) (Destroyed, error) {
 	d := &destruction{c: c, guest: guest, o: o}
 	if err := d.awaitTask(ctx); err != nil {
@@ -93,22 +94,21 @@ func Destroy(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o Dest
 	return d.result, nil
 }
 
-// destruction is one guest on its way out.
+// destruction is the state of one [Destroy] call.
 type destruction struct {
 	c      *proxmox.Client
 	guest  proxmox.Guest
 	o      DestroyOptions
 	result Destroyed
-	// asked is set once PVE was asked to destroy it.
+	// asked is set once a destroy request has, or may have, been accepted.
 	asked bool
-	// released is set once HA and replication are away.
+	// released is set once HA and replication are removed.
 	released bool
-	// missed is set once PVE missed something: the guest, or what it consists of.
+	// missed is set once PVE has reported the guest, or a part of it, as not found.
 	missed bool
 }
 
-// awaitTask waits for the clone that made the guest. How that ended is no
-// matter.
+// awaitTask waits for the clone that created the guest, and ignores its result.
 func (d *destruction) awaitTask(ctx context.Context) error {
 	if d.o.Task.IsZero() {
 		return nil
@@ -120,7 +120,7 @@ func (d *destruction) awaitTask(ctx context.Context) error {
 	return nil
 }
 
-// try asks the gate and then PVE, once.
+// try makes one attempt: it checks ownership and sends the destroy request.
 func (d *destruction) try(ctx context.Context) error {
 	own, err := d.c.Gate.Own(ctx, d.guest)
 	if err != nil {
@@ -143,8 +143,8 @@ func (d *destruction) try(ctx context.Context) error {
 	return err
 }
 
-// mayDestroy refuses what PVE would refuse only in its task, or not at all.
-// PVE destroys a suspended guest, whose lock stays until it is resumed.
+// mayDestroy checks for conditions that PVE rejects only inside the task, or not at all. The lock
+// of a suspended guest stays until it is resumed, but PVE destroys such a guest.
 func (d *destruction) mayDestroy(config *guestconfig.Config) error {
 	if protected(config) {
 		return ErrProtected
@@ -158,14 +158,13 @@ func (d *destruction) mayDestroy(config *guestconfig.Config) error {
 	return d.o.Check(config)
 }
 
-// handle says whether to try again after an error, and does what is needed
-// before.
+// handle reports whether to retry after an error, and prepares the retry.
 func (d *destruction) handle(ctx context.Context, err error) (again bool, _ error) {
 	var refused *proxmox.OwnershipError
 	var locked *proxmox.LockedError
 	switch {
 	case errors.As(err, &refused) && refused.Ownership == proxmox.Unreadable:
-		// The rights through a pool end before the guest does.
+		// Privileges granted through a pool end before the guest is fully destroyed.
 		return d.asked, err
 	case errors.As(err, &refused) && refused.Ownership == proxmox.Stub:
 		return d.settle(ctx, refused.Node, err)
@@ -188,11 +187,11 @@ func (d *destruction) handle(ctx context.Context, err error) (again bool, _ erro
 	}
 }
 
-// errBound says that HA or replication has to go before the guest.
-var errBound = errors.New("it is under HA, or replicated")
+// errBound reports that HA or replication must be removed before the guest.
+var errBound = errors.New("the guest is managed by HA or has replication jobs")
 
-// release takes the guest out of HA, and then ends its replication: nobody starts it any
-// more while it goes, and no copies are left.
+// release removes the guest from HA, so that nothing restarts it, and then removes its replication
+// jobs, so that no replicas remain.
 func (d *destruction) release(ctx context.Context) error {
 	if d.o.HA {
 		if err := ReleaseHA(ctx, d.c, d.guest); err != nil {
@@ -201,13 +200,13 @@ func (d *destruction) release(ctx context.Context) error {
 	}
 	err := StopReplicating(ctx, d.c, d.guest, d.o.Replicas, d.o.Replicas)
 	if d.o.Purge && ctx.Err() == nil {
-		return nil // PVE forgets the jobs then, whatever becomes of the copies.
+		return nil // With purge, PVE drops the jobs whether or not the replicas were removed.
 	}
 	return err
 }
 
-// settle waits for the clone or the destruction that the guest is in. A lock
-// whose worker was killed stays for ever.
+// settle waits for a running clone or destroy of the guest. If the worker was killed, the lock is
+// never released.
 func (d *destruction) settle(ctx context.Context, node string, cause error) (again bool, _ error) {
 	s, err := settled(ctx, d.c, d.guest, node)
 	if err != nil {
@@ -219,7 +218,7 @@ func (d *destruction) settle(ctx context.Context, node string, cause error) (aga
 	return true, cause
 }
 
-// stop stops the guest, for the next try to find it stopped.
+// stop stops the guest before the next attempt.
 func (d *destruction) stop(ctx context.Context, running error) (again bool, _ error) {
 	_, err := stop(ctx, d.c, d.guest, nil, PowerOptions{
 		ShutdownTimeout: d.o.ShutdownTimeout, ForceStop: d.o.ForceStop, Progress: d.o.Progress,
@@ -228,18 +227,18 @@ func (d *destruction) stop(ctx context.Context, running error) (again bool, _ er
 	if err == nil || errors.As(err, &refused) || apierrors.IsNotFound(err) && d.miss() {
 		return true, running
 	}
-	return false, fmt.Errorf("stop it: %w", err)
+	return false, fmt.Errorf("stop the guest: %w", err)
 }
 
-// miss reports whether "does not exist" is worth a look at the guest: the first
-// time.
+// miss records a "does not exist" error and reports whether it is the first, which is worth another
+// read of the guest.
 func (d *destruction) miss() bool {
 	first := !d.missed
 	d.missed = true
 	return first
 }
 
-// end turns the error of the last try into the result.
+// end converts the error of the last attempt into the result.
 func (d *destruction) end(err error) (Destroyed, error) {
 	var refused *proxmox.OwnershipError
 	if errors.As(err, &refused) && refused.Ownership == proxmox.Gone {

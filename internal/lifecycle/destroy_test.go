@@ -78,8 +78,8 @@ func TestDestroy(t *testing.T) {
 	}
 }
 
-// TestDestroyLeavesStrangersAlone: the destruction counts as done, and the
-// guest that has the id now is not touched, at whatever step it appears.
+// TestDestroyLeavesStrangersAlone checks that if another guest takes over the VMID at any step, the
+// destroy succeeds without touching it.
 func TestDestroyLeavesStrangersAlone(t *testing.T) {
 	t.Parallel()
 
@@ -105,7 +105,7 @@ func TestDestroyLeavesStrangersAlone(t *testing.T) {
 	}
 }
 
-// TestDestroyRefuses: nothing is stopped that is not going to be destroyed.
+// TestDestroyRefuses checks that a guest that cannot be destroyed is not stopped.
 func TestDestroyRefuses(t *testing.T) {
 	t.Parallel()
 
@@ -190,7 +190,7 @@ func TestDestroyGivesUpOnAShutdown(t *testing.T) {
 	}
 }
 
-// TestDestroyHalfMade: a guest whose clone was not waited for.
+// TestDestroyHalfMade destroys a guest whose clone was not waited for.
 func TestDestroyHalfMade(t *testing.T) {
 	t.Parallel()
 

@@ -8,10 +8,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Eject takes a volume out of the CD-ROM drives of one of our own guests; a drive
-// that has it stays, empty, and one that is to get it at the next start does not.
-// A guest without our marker is refused by the gate. Where the guest runs and
-// QEMU does not let go of the volume, it fails: then the volume is still in use.
+// Eject removes a volume from the CD-ROM drives of a managed guest. A drive that contains it stays,
+// empty, and a pending change that would insert it is reverted. The gate rejects an unmanaged
+// guest. Eject fails if the guest is running and QEMU does not release the volume, which is then
+// still in use.
 func Eject(ctx context.Context, c *proxmox.Client, user proxmox.VolumeUser, volid string) error {
 	guest := proxmox.Guest{Kind: guestconfig.KindVM, VMID: user.VMID, Node: user.Node, UID: user.UID}
 	_, err := Configure(ctx, c, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {

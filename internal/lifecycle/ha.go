@@ -8,10 +8,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// SetHA has the HA manager manage a guest. build is given what is configured for that, nil
-// where HA does not know the guest, and says what to change; it is asked anew after a lost
-// answer. HA then starts or stops the guest as its state says: that is waited for, and
-// the guest's power returned.
+// SetHA adds a guest to HA or changes its HA settings. build receives the current settings, nil if
+// the guest is not in HA, and returns the update; it is called again after a lost response. SetHA
+// then waits for HA to start or stop the guest as its requested state demands, and returns that
+// power state.
 func SetHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, build func(has map[string]string) (proxmox.ConfigUpdate, error), o PowerOptions) (PowerState, error) {
 	_, err := perform(ctx, c, guest, nil, func(own *proxmox.Owned) error {
 		status, err := c.HA.Status(ctx)
@@ -36,7 +36,7 @@ func SetHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, build fu
 	return settleHA(ctx, c, guest, o)
 }
 
-// settleHA waits until a guest has the power that HA is asked for.
+// settleHA waits until a guest is in the power state requested from HA.
 func settleHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o PowerOptions) (PowerState, error) {
 	status, err := c.HA.Status(ctx)
 	if err != nil {
@@ -47,23 +47,23 @@ func settleHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o Pow
 	case resource.WantsUp():
 		want = PowerRunning
 	case resource.Requested != proxmox.HAStopped && resource.Requested != proxmox.HADisabled:
-		return "", nil // HA leaves it alone.
+		return "", nil // HA does not control its power state.
 	}
 	return want, awaitHAPower(ctx, c, guest, want, o)
 }
 
-// ReleaseHA takes a guest out of HA, and waits until the manager has forgotten it. The guest
-// goes on as it is. One that HA does not know is left alone.
+// ReleaseHA removes a guest from HA and waits until the manager no longer lists it. The power state
+// does not change. It does nothing if the guest is not in HA.
 func ReleaseHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) error {
 	return releaseHA(ctx, c, guest, c.HA.Remove)
 }
 
-// SuspendHA is [ReleaseHA] for a guest that comes back under HA with the same id: its HA
-// rules stay.
+// SuspendHA is like [ReleaseHA] but keeps the HA rules, for a guest that will return to HA under
+// the same VMID.
 func SuspendHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) error {
 	err := releaseHA(ctx, c, guest, c.HA.RemoveKeepingRules)
 	if len(apierrors.UnknownParams(err)) > 0 {
-		return ReleaseHA(ctx, c, guest) // This PVE removes nothing from rules, or has none.
+		return ReleaseHA(ctx, c, guest) // This PVE version has no rules, or never removes guests from them.
 	}
 	return err
 }
@@ -81,7 +81,7 @@ func releaseHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, remo
 		return remove(ctx, own)
 	})
 	if err != nil {
-		return fmt.Errorf("take it out of HA: %w", err)
+		return fmt.Errorf("remove the guest from HA: %w", err)
 	}
 	look := func() (haProgress, error) {
 		if _, listed, err := service(); err != nil || listed {
@@ -89,7 +89,7 @@ func releaseHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, remo
 		}
 		return haDone, nil
 	}
-	// A manager that does not run does nothing with the guest either: what is not
-	// configured any more no agent starts or stops.
+	// A timeout is not an error. If the manager is not running, the guest is still safe: no agent
+	// starts or stops a resource that is no longer configured.
 	return untilHA(ctx, c, proxmox.HAPatience, look, nil)
 }

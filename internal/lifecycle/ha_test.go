@@ -14,7 +14,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// TestPowerWaitsForHA: the task of a stop only asks HA, which does it later, or fails.
+// TestPowerWaitsForHA covers a stop task that only submits a request, which HA later completes or
+// fails.
 func TestPowerWaitsForHA(t *testing.T) {
 	t.Parallel()
 
@@ -41,7 +42,7 @@ func TestPowerWaitsForHA(t *testing.T) {
 	}
 }
 
-// surrounded is a VM with a disk on ZFS, and the client that made it.
+// surrounded returns a lab, a client and a VM with a disk on ZFS that the client created.
 func surrounded(t *testing.T, version string) (*ids, *proxmox.Client, proxmox.Guest) {
 	t.Helper()
 	lab := newIDs(t, version)
@@ -56,7 +57,8 @@ func surrounded(t *testing.T, version string) (*ids, *proxmox.Client, proxmox.Gu
 	return lab, c, guest
 }
 
-// sets is what HA or a job is to have; it notes what they had.
+// sets returns a build function that sets the given pairs on an HA resource or a job, and stores
+// the previous settings in had.
 func sets(had *map[string]string, pairs ...string) func(map[string]string) (proxmox.ConfigUpdate, error) {
 	return func(has map[string]string) (proxmox.ConfigUpdate, error) {
 		*had = has
@@ -70,7 +72,8 @@ func sets(had *map[string]string, pairs ...string) func(map[string]string) (prox
 	}
 }
 
-// TestDestroySurrounded has HA start a VM and its disk copied, and destroys both with it.
+// TestDestroySurrounded puts a VM under HA and replicates its disk, then checks that destroying it
+// removes both.
 func TestDestroySurrounded(t *testing.T) {
 	t.Parallel()
 
@@ -97,7 +100,7 @@ func TestDestroySurrounded(t *testing.T) {
 		if err := Replicate(ctx, c, guest, "pve1", []string{"pve1"}, sets(&had)); err == nil {
 			t.Error("it is replicated to where it is")
 		}
-		// A job that somebody has marked goes before there is another one.
+		// A job that is marked for removal must be gone before a new one is created.
 		pvetest.NoError(t, lab.admin.Call(ctx, http.MethodDelete, "/cluster/replication/20000-0", nil, nil))
 		pvetest.NoError(t, Replicate(ctx, c, guest, "pve2", both, sets(&had, "schedule", "*/7")))
 		if had != nil {
@@ -119,8 +122,8 @@ func TestDestroySurrounded(t *testing.T) {
 	})
 }
 
-// TestDestroyReplicatedToDeadNode: the copies of a node that is down cannot be removed, which
-// is told, unless they may stay.
+// TestDestroyReplicatedToDeadNode checks that replicas on an offline node, which cannot be removed,
+// cause an error unless purge is set.
 func TestDestroyReplicatedToDeadNode(t *testing.T) {
 	t.Parallel()
 

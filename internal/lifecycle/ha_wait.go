@@ -10,20 +10,20 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// taskHAMigrate is the type of the task that asks the HA manager for a migration,
-// and ends when it has asked.
+// taskHAMigrate is the type of the task that requests a migration from the HA manager. It ends
+// before the migration does.
 const taskHAMigrate = "hamigrate"
 
-// haPower are the states that the tasks bring about which ask the HA manager for a
-// start or a stop, and end when they have asked.
+// haPower maps the types of the tasks that request a start or stop from the HA manager to the
+// resulting power state. These tasks end before HA acts.
 var haPower = map[string]PowerState{"hastart": PowerRunning, "hastop": PowerStopped}
 
-// haPowerPatience is how long HA may take for a start or a stop that it was asked
-// for, beside what the guest may take to shut down: manager and agent act in rounds
-// of 10 s each, and a start with much memory or PCI devices takes its time.
+// haPowerPatience is how long HA may take to start or stop a guest, in addition to the shutdown
+// timeout. The manager and the agent each work in 10 s rounds, and a guest with a lot of memory or
+// PCI devices starts slowly.
 const haPowerPatience = 3 * time.Minute
 
-// haProgress is how far HA has come with what it was asked for.
+// haProgress is HA's progress on a request.
 type haProgress int
 
 const (
@@ -32,8 +32,8 @@ const (
 	haDone
 )
 
-// untilHA looks until HA has done what it was asked for. Late is the error where it
-// lets its patience pass without acting. A look that fails in passing is repeated.
+// untilHA polls until HA has completed a request. It returns late if HA is inactive for longer than
+// patience. Transient poll errors are retried.
 func untilHA(ctx context.Context, c *proxmox.Client, patience time.Duration, look func() (haProgress, error), late error) error {
 	since := c.Clock.Now()
 	for {
@@ -56,8 +56,7 @@ func untilHA(ctx context.Context, c *proxmox.Client, patience time.Duration, loo
 	}
 }
 
-// awaitMove waits until HA has moved a guest, or has let too much time go by
-// without beginning.
+// awaitMove waits until HA has migrated a guest, and fails if HA does not start in time.
 func awaitMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, target string) error {
 	look := func() (haProgress, error) {
 		s, err := c.Gate.Look(ctx, guest)
@@ -72,11 +71,11 @@ func awaitMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, targ
 		return haWaiting, nil
 	}
 	return untilHA(ctx, c, proxmox.HAPatience, look,
-		fmt.Errorf("the HA manager was asked to move %s and has not begun: its rules may bind it to other nodes", guest))
+		fmt.Errorf("timed out waiting for the HA manager to start migrating %s: its HA rules may restrict it to other nodes", guest))
 }
 
-// awaitHA waits until HA has done what a task of its has asked it for. Of another
-// task it asks nothing.
+// awaitHA waits until HA has completed the start or stop that a task requested. For any other task
+// it returns immediately.
 func awaitHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, upid codec.UPID, o PowerOptions) error {
 	want, asked := haPower[upid.Type]
 	if !asked {
@@ -85,8 +84,8 @@ func awaitHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, upid c
 	return awaitHAPower(ctx, c, guest, want, o)
 }
 
-// awaitHAPower waits until HA has started or stopped a guest, on whatever node, or
-// has failed or let too much time go by.
+// awaitHAPower waits until HA has started or stopped a guest on any node. It fails if HA reports an
+// error or takes too long.
 func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, want PowerState, o PowerOptions) error {
 	look := func() (haProgress, error) {
 		status, err := statusAnywhere(ctx, c, guest)
@@ -96,17 +95,18 @@ func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, w
 		case status.IsUp() == (want == PowerRunning):
 			return haDone, nil
 		case status.HA.State == proxmox.HAError:
-			return haWaiting, fmt.Errorf("the HA manager failed to have %s %s: it is in HA's error state, which ends when its state in HA is set to disabled", guest, want)
+			return haWaiting, fmt.Errorf("the HA manager failed to bring %s to the state %s, and its HA state is now \"error\": set its "+
+				"HA state to disabled to clear the error", guest, want)
 		}
 		return haWaiting, nil
 	}
 	patience := haPowerPatience + o.ShutdownTimeout
 	return untilHA(ctx, c, patience, look,
-		fmt.Errorf("the HA manager was asked to have %s %s and has not done it after %s: see the HA status for its state and the manager's", guest, want, patience))
+		fmt.Errorf("the HA manager did not bring %s to the state %s within %s: check the HA status of the guest and of the manager", guest, want, patience))
 }
 
-// statusAnywhere reads a guest's status wherever it is by now: HA may start it on
-// another node. It is empty while the guest is not found.
+// statusAnywhere reads a guest's status on whichever node it is now, because HA may start it on
+// another node. The status is empty if the guest is not found.
 func statusAnywhere(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (proxmox.GuestStatus, error) {
 	s, err := c.Gate.Look(ctx, guest)
 	if err != nil || s.Config() == nil {

@@ -13,17 +13,17 @@ import (
 )
 
 const (
-	// longestIdlePause is the most time between two checks of an operation, which may take hours.
+	// longestIdlePause is the maximum interval between polls of an operation, which may take hours.
 	longestIdlePause = 5 * time.Second
-	// restartGrace is how long a guest is watched after the unlock where the task that may still
-	// start it cannot be seen.
+	// restartGrace is how long to watch an unlocked guest if the task that may still start it is
+	// not visible.
 	restartGrace = 10 * time.Second
 )
 
-// BusyError says that an operation on a guest has not ended in time.
+// BusyError reports that an operation on a guest did not end in time.
 type BusyError struct {
 	Activity proxmox.Activity
-	// Err is the context's.
+	// Err is the context's error.
 	Err error
 }
 
@@ -31,38 +31,39 @@ func (e *BusyError) Error() string {
 	return fmt.Sprintf("waiting for the %s to end: %v: %s", e.Activity.Operation, e.Err, e.Activity)
 }
 
-// Unwrap returns the context's error, and the guest's lock.
+// Unwrap returns the context's error and the guest's lock.
 func (e *BusyError) Unwrap() []error {
 	a := e.Activity
 	return []error{e.Err, &proxmox.LockedError{Kind: a.Guest.GuestKind(), VMID: a.Guest.VMID, Node: a.Guest.Node, Lock: a.Status.Lock}}
 }
 
-// AwaitIdle waits until no backup, migration or rollback works on a guest, as long as the context
-// lives, and returns its status, which is then the guest's own. Call it in place of reading the
-// status wherever a guest is stopped, started or restarted by that status. progress may be nil.
+// AwaitIdle waits until no backup, migration or rollback is running on a guest, or the context
+// ends. The status that it returns is therefore not a side effect of such an operation. Use it
+// instead of reading the status whenever that status decides whether to stop, start or restart the
+// guest. progress may be nil.
 func AwaitIdle(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, progress func(string)) (proxmox.GuestStatus, error) {
 	a, err := idleWait{progress: progress}.await(ctx, c, guest)
 	return a.Status, err
 }
 
-// SteadyPower is a guest's own power state, running or stopped. It waits while that is unknown,
-// and while a backup is to stop and restart the guest.
+// SteadyPower returns a guest's own power state, running or stopped. It waits while that state is
+// unknown, and while a backup is about to stop and restart the guest.
 func SteadyPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, progress func(string)) (PowerState, error) {
 	a, err := idleWait{progress: progress, enough: proxmox.Activity.Steady}.await(ctx, c, guest)
 	return PowerState(a.Power), err
 }
 
-// idleWait is how to wait for the operations on a guest.
+// idleWait configures waiting for the operations on a guest.
 type idleWait struct {
-	// tasks has a change look for an operation's task although the guest has no lock.
+	// tasks makes a change check for an operation's task even if the guest is not locked.
 	tasks bool
 	// enough ends the wait before the operation ends. It may be nil.
 	enough   func(proxmox.Activity) bool
 	progress func(string)
 }
 
-// hasPower is an [idleWait.enough] for a guest that needs no change. What HA manages does: the
-// call also sets the state that HA is asked for.
+// hasPower returns an [idleWait.enough] function that accepts a guest already in the wanted state.
+// It never accepts an HA-managed guest, because the call also sets HA's requested state.
 func hasPower(want PowerState) func(proxmox.Activity) bool {
 	return func(a proxmox.Activity) bool {
 		paused := want == PowerRunning && a.Status.Paused()
@@ -70,7 +71,7 @@ func hasPower(want PowerState) func(proxmox.Activity) bool {
 	}
 }
 
-// await returns the guest's activity when it has no operation, or is enough.
+// await returns the guest's activity once no operation is running, or enough accepts it.
 func (w idleWait) await(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (proxmox.Activity, error) {
 	var busy proxmox.Activity
 	var busyAt time.Time
@@ -88,7 +89,7 @@ func (w idleWait) await(ctx context.Context, c *proxmox.Client, guest proxmox.Gu
 			}
 			guest.Node, busy, busyAt = a.Guest.Node, a, c.Clock.Now()
 		case !a.Status.Running() && !busy.Task.IsZero() && busy.Task.Node != a.Guest.Node:
-			// The migration starts a container from the node that it has left.
+			// The migration task on the source node restarts the container.
 			if task, err := c.Tasks.Status(ctx, busy.Task); err != nil || !task.Running {
 				busy = proxmox.Activity{Guest: a.Guest, Operation: proxmox.OperationStart}
 			}
@@ -101,13 +102,13 @@ func (w idleWait) await(ctx context.Context, c *proxmox.Client, guest proxmox.Gu
 	}
 }
 
-// isUnwatched reports whether an operation's end cannot be seen: its task is not the token's to
-// see, or is on the node that the guest has left.
+// isUnwatched reports whether an operation's end cannot be observed, because the token cannot see
+// its task or the task runs on the node that the guest has left.
 func isUnwatched(a proxmox.Activity) bool {
 	return a.Unseen || a.Operation == proxmox.OperationMigration && a.Task.IsZero()
 }
 
-// activityAnywhere reads a guest's activity on its last known node, or else wherever it is.
+// activityAnywhere reads a guest's activity on its last known node, or else on its current one.
 func activityAnywhere(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (proxmox.Activity, error) {
 	if guest.Node != "" {
 		a, err := c.Activity(ctx, guest)
@@ -126,11 +127,11 @@ func activityAnywhere(ctx context.Context, c *proxmox.Client, guest proxmox.Gues
 	return c.Activity(ctx, guest)
 }
 
-// errBusy ends an attempt at a change for which an operation has to end first.
-var errBusy = errors.New("an operation works on the guest")
+// errBusy aborts an attempt at a change that must wait for an operation.
+var errBusy = errors.New("another operation is running on the guest")
 
 // perform is [proxmox.Gate.PerformAt] for a change that depends on the guest's power state. It
-// waits for operations first, and makes no call where the wait ends for [idleWait.enough].
+// waits for operations first, and skips the call if [idleWait.enough] ends the wait.
 func (w idleWait) perform(
 	ctx context.Context, c *proxmox.Client, at limiter.Site, guest proxmox.Guest, own *proxmox.Owned, call func(*proxmox.Owned) error,
 ) (*proxmox.Owned, error) {
@@ -140,7 +141,7 @@ func (w idleWait) perform(
 				return err
 			}
 			err := call(own)
-			// The lock may be gone at the next attempt, and its task not.
+			// At the next attempt, the lock may be gone while its task still runs.
 			w.tasks = apierrors.IsLocked(err) && !apierrors.IsLockTimeout(err)
 			return err
 		})
@@ -155,7 +156,8 @@ func (w idleWait) perform(
 	}
 }
 
-// checkIdle returns errBusy for a guest with an operation's lock or, with tasks, an operation's task.
+// checkIdle returns errBusy if an operation has locked the guest or, if tasks is set, has a running
+// task.
 func checkIdle(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, tasks bool) (err error) {
 	var operations proxmox.Operations
 	if tasks && !proxmox.IsOperationLock(config.Lock()) {
@@ -167,7 +169,7 @@ func checkIdle(ctx context.Context, c *proxmox.Client, config *guestconfig.Confi
 	return err
 }
 
-// performIdle is performAt when no backup, migration or rollback works on the guest.
+// performIdle calls performAt once no backup, migration or rollback is running on the guest.
 func performIdle(
 	ctx context.Context, c *proxmox.Client, at limiter.Site, guest proxmox.Guest, own *proxmox.Owned, progress func(string), call func(*proxmox.Owned) error,
 ) (*guestconfig.Config, error) {

@@ -11,7 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// ImportSourceError says why a disk is not copied from another VM.
+// ImportSourceError reports why a disk cannot be copied from another VM.
 type ImportSourceError struct {
 	Volume string
 	// Cause completes "its owner, VM 100,"; Remedy is a sentence.
@@ -24,9 +24,9 @@ func (e *ImportSourceError) Error() string {
 
 // CheckImportSource checks the owner of a volume that is to be copied to a disk on a node.
 //
-// Proxmox VE holds the lock of a running source VM for the whole copy, and at the end freezes its
-// file systems, or suspends and resumes it, even if it was paused. So a running source is
-// rejected with an [*ImportSourceError] unless it is a managed guest: then interrupts is true.
+// PVE locks a running source VM for the whole copy. At the end it freezes the VM's file systems, or
+// suspends and resumes it, even if it was paused. A running source is therefore rejected with an
+// [*ImportSourceError], unless it is a managed guest, in which case interrupts is true.
 func CheckImportSource(ctx context.Context, c *proxmox.Client, node, volid string) (interrupts bool, _ error) {
 	owner := codec.VolumeOwner(volid)
 	if owner == 0 {
@@ -40,7 +40,7 @@ func CheckImportSource(ctx context.Context, c *proxmox.Client, node, volid strin
 	case sight.Ownership() == proxmox.Gone, sight.Ownership() == proxmox.Unreadable && isBase: // A template never runs.
 		return false, nil
 	case sight.Ownership() == proxmox.Unreadable:
-		return false, &ImportSourceError{volid, "may be running, and the token may not read it", fmt.Sprintf("Grant VM.Audit on /vms/%d.", owner)}
+		return false, &ImportSourceError{volid, "may be running, and the token is not allowed to read it", fmt.Sprintf("Grant VM.Audit on /vms/%d.", owner)}
 	case sight.Config() == nil:
 		return false, &ImportSourceError{volid, "cannot be read (" + sight.Detail() + ")", "Copy the disk of a VM whose node is online, or use a disk image."}
 	case sight.Node() != node:
@@ -64,7 +64,7 @@ func CheckImportSource(ctx context.Context, c *proxmox.Client, node, volid strin
 	}
 }
 
-// checkImportSources is [CheckImportSource] for all disks that a call is about to import.
+// checkImportSources calls [CheckImportSource] for each disk that a request is about to import.
 func checkImportSources(ctx context.Context, c *proxmox.Client, node string, settings map[string]string) error {
 	for _, slot := range slices.Sorted(maps.Keys(settings)) {
 		source := importSource(slot, settings[slot])
@@ -78,7 +78,7 @@ func checkImportSources(ctx context.Context, c *proxmox.Client, node string, set
 	return nil
 }
 
-// importSource is the volume that a new disk is copied from, "" for none.
+// importSource returns the volume that a new disk is copied from, or "" if there is none.
 func importSource(slot, value string) string {
 	disk, err := codec.ParseDisk(value)
 	if err != nil || !guestconfig.VolumeSlots.Has(slot) {

@@ -14,9 +14,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// TestLateCallIsNotSent: credentials that PVE refuses take it three seconds, in
-// which the guest may have become another one. What carries no digest is not sent
-// again on the old permission; what does is.
+// TestLateCallIsNotSent covers the three seconds that PVE takes to reject credentials, during which
+// another guest may take over the VMID. A request without a digest is not resent on the old
+// permission; one with a digest is.
 func TestLateCallIsNotSent(t *testing.T) {
 	t.Parallel()
 	const (

@@ -18,10 +18,10 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// keptEntries is the number of lower entries that are let be.
+// keptEntries is the number of lower reservations that cleanup keeps.
 const keptEntries = 8
 
-// ids is a lab in which processes compete for guest ids.
+// ids is a lab in which processes compete for VMIDs.
 type ids struct {
 	*pvelab.Lab
 
@@ -35,10 +35,10 @@ func newIDs(t *testing.T, version string) *ids {
 	return &ids{Lab: lab, admin: handOf(t, lab)}
 }
 
-// template is the VM template that a lab has.
+// template is the VMID of the lab's VM template.
 const template = 9000
 
-// process is a client of its own, as another run of Terraform has.
+// process returns a separate client, like that of another Terraform run.
 func (b *ids) process(t *testing.T, change func(*proxmox.Options)) *proxmox.Client {
 	t.Helper()
 
@@ -91,8 +91,8 @@ func entries(t *testing.T, c *proxmox.Client) []int {
 	return list
 }
 
-// TestLedgerAcrossProcesses: an id does not come back when its guest is gone,
-// even if it was the highest and another process makes the next one.
+// TestLedgerAcrossProcesses checks that a destroyed guest's VMID is not reused, even if it was the
+// highest and another process creates the next guest.
 func TestLedgerAcrossProcesses(t *testing.T) {
 	t.Parallel()
 
@@ -111,7 +111,7 @@ func TestLedgerAcrossProcesses(t *testing.T) {
 	}
 }
 
-// TestNoLedger is what the documentation warns of.
+// TestNoLedger shows the VMID reuse that the documentation warns about.
 func TestNoLedger(t *testing.T) {
 	t.Parallel()
 
@@ -126,7 +126,7 @@ func TestNoLedger(t *testing.T) {
 	}
 }
 
-// TestLedgerUnderPressure has two processes make and destroy guests at once.
+// TestLedgerUnderPressure has two processes create and destroy guests concurrently.
 func TestLedgerUnderPressure(t *testing.T) {
 	t.Parallel()
 
@@ -173,7 +173,7 @@ func TestLedgerUnderPressure(t *testing.T) {
 	}
 }
 
-// TestLedgerCalls: to book an id takes two calls.
+// TestLedgerCalls checks that reserving a VMID takes two requests.
 func TestLedgerCalls(t *testing.T) {
 	t.Parallel()
 
@@ -192,7 +192,7 @@ func TestLedgerCalls(t *testing.T) {
 	}
 }
 
-// TestLedgerTidies: few entries are left, and never without the mark.
+// TestLedgerTidies checks that cleanup leaves few reservations, and always the highest.
 func TestLedgerTidies(t *testing.T) {
 	t.Parallel()
 
@@ -207,8 +207,8 @@ func TestLedgerTidies(t *testing.T) {
 	}
 }
 
-// TestLedgerNamedID: an id that the configuration names raises the mark, and
-// may be one that was given out before.
+// TestLedgerNamedID checks that a configured VMID raises the high-water mark, and may be one that
+// was used before.
 func TestLedgerNamedID(t *testing.T) {
 	t.Parallel()
 
@@ -233,9 +233,9 @@ func TestLedgerNamedID(t *testing.T) {
 	}
 }
 
-// TestLedgerLostAnswers: an entry whose answer was lost may be ours or not, so
-// that the next id is taken; and so it is after a run that was killed between
-// the entry and the guest.
+// TestLedgerLostAnswers checks that a VMID is skipped if the response to its reservation was lost,
+// because the reservation may not be ours. The same applies after a run was killed between
+// reserving and creating.
 func TestLedgerLostAnswers(t *testing.T) {
 	t.Parallel()
 
@@ -254,7 +254,7 @@ func TestLedgerLostAnswers(t *testing.T) {
 	}
 }
 
-// TestLedgerTrouble is what stands in the way of a ledger.
+// TestLedgerTrouble covers the conditions that prevent VMID reservations.
 func TestLedgerTrouble(t *testing.T) {
 	t.Parallel()
 
@@ -300,8 +300,8 @@ func TestLedgerTrouble(t *testing.T) {
 	}
 }
 
-// TestEntryAtTheEnd: an entry without a guest that leaves no id is named, whoever made
-// it.
+// TestEntryAtTheEnd checks that the error names a reservation without a guest that exhausts the
+// range, whoever created it.
 func TestEntryAtTheEnd(t *testing.T) {
 	t.Parallel()
 

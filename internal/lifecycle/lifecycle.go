@@ -1,10 +1,10 @@
-// Package lifecycle is what is done to guests: they are created, changed, moved, started and
-// stopped, reinstalled and destroyed.
+// Package lifecycle implements the multi-step operations on guests: create, change, move, start,
+// stop, reinstall and destroy.
 //
-// Each function takes the client and goes on as long as its context lives. It changes
-// nothing without a permission of [proxmox.Gate]. The ids of new guests are the client's
-// own ([proxmox.Allocator]): all that is made through it shares them. What only writes a
-// marker, [proxmox.Client.Mark] and [proxmox.Client.Complete], is beside the gate.
+// Each function takes the client and runs until it finishes or its context ends. Every change
+// requires a permission from [proxmox.Gate]. New VMIDs come from the client's [proxmox.Allocator],
+// which all operations on that client share. The calls that only write a marker,
+// [proxmox.Client.Mark] and [proxmox.Client.Complete], live next to the gate.
 package lifecycle
 
 import (
@@ -16,19 +16,19 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
-// perform is [proxmox.Gate.Perform] for who wants to know what the gate read.
+// perform calls [proxmox.Gate.Perform] and returns the configuration that the gate read.
 func perform(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, call func(*proxmox.Owned) error) (*guestconfig.Config, error) {
 	return performAt(ctx, c, limiter.Site{}, guest, own, call)
 }
 
-// performAt is the same for a heavy task.
+// performAt is like perform, for a heavy task.
 func performAt(ctx context.Context, c *proxmox.Client, at limiter.Site, guest proxmox.Guest, own *proxmox.Owned, call func(*proxmox.Owned) error) (*guestconfig.Config, error) {
 	used, err := c.Gate.PerformAt(ctx, at, guest, own, call)
 	return used.Config(), err
 }
 
-// warningsOf are the lines of the log that tell of a task's warnings, or all of
-// its end if none looks so.
+// warningsOf returns the warning lines of a task's log, or the whole tail if the task had warnings
+// but no line is marked as one.
 func warningsOf(r proxmox.TaskResult) []string {
 	if r.Warnings == 0 {
 		return nil

@@ -12,10 +12,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
-// Migrate moves a guest to another node and waits: a VM that runs goes on running,
-// a container is restarted, also where the migration fails. A guest that is there is left alone. storage is for the
-// volumes that have to be copied, "" for the one of the same name there. It returns what
-// the gate read before.
+// Migrate moves a guest to another node and waits. A running VM keeps running; a running container
+// is restarted, even if the migration fails. It does nothing if the guest is already on the target.
+// storage receives the volumes that must be copied; "" means the storage of the same name on the
+// target. It returns the configuration from before the migration.
 func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, target, storage string, o PowerOptions) (*guestconfig.Config, error) {
 	restarts := false
 	before, err := performIdle(ctx, c, limiter.Site{Node: guest.Node}, guest, own, o.Progress, func(own *proxmox.Owned) error {
@@ -48,9 +48,9 @@ func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 	})
 	var failed *apierrors.TaskError
 	if restarts && errors.As(err, &failed) {
-		// PVE starts it again itself, unless the task dies or fails before its first phase.
+		// PVE restarts the container itself, unless the task dies or fails before its first phase.
 		if _, stopped := Power(ctx, c, guest, nil, PowerRunning, o); stopped != nil {
-			err = errors.Join(err, fmt.Errorf("start it again: %w", stopped))
+			err = errors.Join(err, fmt.Errorf("restart the container: %w", stopped))
 		}
 	}
 	return before, err

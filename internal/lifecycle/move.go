@@ -11,15 +11,14 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
-// Move brings a volume of a guest to another storage, into another format, or both;
-// "" is what it has. One that is there already is left alone. A container has to be
-// stopped, and its volumes have no formats to choose. It returns what the gate read
-// before.
+// Move moves a guest's volume to another storage, converts it to another format, or both; "" keeps
+// the current value. It does nothing if the volume already matches. A container must be stopped,
+// and its volumes have no choice of format. It returns the configuration from before the move.
 func Move(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, slot, storage, format string, progress func(line string)) (*guestconfig.Config, error) {
 	return performAt(ctx, c, limiter.Site{Node: guest.Node, Storages: []string{storage}}, guest, own, func(own *proxmox.Owned) error {
 		disk, err := codec.ParseDisk(own.Config().Get(slot))
 		if err != nil || disk.Storage() == "" {
-			return fmt.Errorf("%s has no disk %s", guest, slot)
+			return fmt.Errorf("%s has no disk in slot %s", guest, slot)
 		}
 		target := cmp.Or(storage, disk.Storage())
 		if target == disk.Storage() && (format == "" || format == disk.VolumeFormat()) {

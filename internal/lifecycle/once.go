@@ -11,8 +11,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Find finds a guest of ours, VM or container, by its id. uid is its marker's, "" for
-// whatever marker of ours it carries.
+// Find finds a managed VM or container by VMID. uid is the UID that its marker must have, or "" to
+// accept any.
 func Find(ctx context.Context, c *proxmox.Client, vmid int, uid string) (proxmox.Guest, error) {
 	kind := guestconfig.KindVM
 	_, err := c.Seek(ctx, func(ctx context.Context) (bool, error) {
@@ -28,7 +28,7 @@ func Find(ctx context.Context, c *proxmox.Client, vmid int, uid string) (proxmox
 	return marked(ctx, c, kind, vmid, uid)
 }
 
-// marked is [proxmox.Gate.Marked], and refuses a guest with another uid.
+// marked calls [proxmox.Gate.Marked] and rejects a guest with a different UID.
 func marked(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind, vmid int, uid string) (proxmox.Guest, error) {
 	guest, err := c.Gate.Marked(ctx, kind, vmid)
 	if err != nil || uid == "" || uid == guest.UID {
@@ -36,16 +36,16 @@ func marked(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind, vmid 
 	}
 	return proxmox.Guest{}, &proxmox.OwnershipError{
 		Ownership: proxmox.Stranger, Kind: kind, VMID: vmid, Node: guest.Node, UID: uid,
-		Detail: "it carries another guest's marker, uid " + guest.UID,
+		Detail: "it has the marker of a different guest, uid " + guest.UID,
 	}
 }
 
-// lostLooks is how often a task is looked for whose call had no answer: PVE lists it some
-// milliseconds after it began.
+// lostLooks is how many times to check for a task after a lost response. PVE lists a task a few
+// milliseconds after it starts.
 const lostLooks = 3
 
-// runOnce begins a task that must not run twice, such as a backup, and waits for it. typ is
-// its type in PVE. Where the answer is lost, the node's list of tasks tells whether it began.
+// runOnce starts a task that must not run twice, such as a backup, and waits for it. typ is its PVE
+// task type. After a lost response, the node's task list shows whether it started.
 func runOnce(ctx context.Context, c *proxmox.Client, own *proxmox.Owned, typ string, progress func(string), call func(*proxmox.Owned) (codec.UPID, error)) error {
 	node, filter := own.Node(), proxmox.TaskFilter{VMID: own.VMID(), TypeFilter: typ}
 	before, err := c.Tasks.List(ctx, node, filter)

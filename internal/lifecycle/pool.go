@@ -6,8 +6,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// JoinPool makes a guest a member of a pool, whichever it was in. One that is a member is
-// left alone.
+// JoinPool moves a guest into a pool, from any other. It does nothing if the guest is already a
+// member.
 func JoinPool(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, pool string) error {
 	joined := func() bool {
 		listed, ok, err := c.View.Guest(ctx, guest.VMID)
@@ -18,7 +18,7 @@ func JoinPool(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, pool 
 	}
 	_, err := perform(ctx, c, guest, nil, func(own *proxmox.Owned) error {
 		if joined() {
-			return nil // The answer to the call before was lost.
+			return nil // The response to the previous request was lost.
 		}
 		return c.Pools.Join(ctx, own, pool)
 	})

@@ -13,38 +13,35 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
-// PowerState is the power that a guest is wanted to have.
+// PowerState is a guest's desired power state.
 type PowerState string
 
-// The states of power.
+// The power states.
 const (
 	PowerRunning PowerState = "running"
 	PowerStopped PowerState = "stopped"
 	PowerPaused  PowerState = "paused"
 )
 
-// PowerOptions is how to change a guest's power.
+// PowerOptions configures a change of power state.
 type PowerOptions struct {
-	// ShutdownTimeout is how long a guest may take to shut down by itself; with
-	// zero it is stopped at once.
+	// ShutdownTimeout is how long a guest has to shut down gracefully. Zero stops it immediately.
 	ShutdownTimeout time.Duration
-	// ForceStop stops a guest that has not shut down in time. Without it that
-	// is an error.
+	// ForceStop stops a guest that did not shut down in time. Otherwise the timeout is an error.
 	ForceStop bool
-	// Progress receives the lines of the task's log. It may be nil.
+	// Progress receives the lines of the task log. It may be nil.
 	Progress func(line string)
 
 	wait idleWait
 }
 
-// ErrNoPause says that containers are neither paused nor resumed. PVE has calls for
-// it, which its documentation calls experimental; the kernel's freezer, which would
-// do, it keeps for backups.
-var ErrNoPause = errors.New("PVE suspends containers by checkpointing them with CRIU, which it does not ship, so that the call fails; what works is to stop the container")
+// ErrNoPause reports that containers cannot be paused or resumed. PVE has endpoints for this, but
+// documents them as experimental. It uses the kernel's freezer, which would work, only for backups.
+var ErrNoPause = errors.New("containers cannot be paused or resumed, because Proxmox VE needs CRIU for that and does not ship it; stop the container instead")
 
-// Power brings a guest to the power wanted. A guest that has it is left alone.
-// A backup, migration or rollback that could undo the change is waited for.
-// It returns what the gate read before the first call.
+// Power brings a guest to the wanted power state, and does nothing if it is already there. It first
+// waits for any backup, migration or rollback that could undo the change. It returns the
+// configuration from before the first request.
 func Power(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, want PowerState, o PowerOptions) (*guestconfig.Config, error) {
 	o.wait = idleWait{tasks: want != PowerRunning, enough: hasPower(want)}
 	switch want {
@@ -59,12 +56,12 @@ func Power(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *pro
 		}
 		return pause(ctx, c, guest, own, o)
 	default:
-		return nil, fmt.Errorf("no such power state: %q", want)
+		return nil, fmt.Errorf("unknown power state %q", want)
 	}
 }
 
-// command makes one power call and waits for it, and where HA manages the guest
-// until HA has done it.
+// command sends one power request and waits for its task and, for an HA-managed guest, for HA to
+// act.
 func command(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, o PowerOptions,
 	call func(context.Context, proxmox.PowerPermission) (codec.UPID, error),
 ) (*proxmox.Owned, error) {
@@ -81,15 +78,15 @@ func command(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 	})
 }
 
-// start starts a guest. PVE refuses to start one that runs, paused or not; a
-// paused one goes on.
+// start starts a guest, or resumes it if it is paused. PVE rejects a start of a running guest,
+// paused or not.
 func start(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, o PowerOptions) (*proxmox.Owned, error) {
 	used, err := command(ctx, c, guest, own, o, c.Guests(guest.GuestKind()).Start)
 	if !apierrors.IsRunning(err) {
 		return used, err
 	}
 	if guest.GuestKind() == guestconfig.KindContainer {
-		return used, nil // Nothing pauses one.
+		return used, nil // Containers cannot be paused.
 	}
 	status, err := c.VMs.Status(ctx, used.Node(), used.VMID())
 	if err != nil || !status.Paused() {
@@ -99,8 +96,8 @@ func start(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *pro
 	return used, err
 }
 
-// StartNew starts a guest whose creation comes to its end with [proxmox.Client.Complete]. One that
-// runs already is left alone, and one that is paused goes on.
+// StartNew starts a new guest whose creation is then finished with [proxmox.Client.Complete]. It
+// leaves a running guest as it is, and resumes a paused one.
 func StartNew(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, o PowerOptions) (*proxmox.Completion, error) {
 	used, err := start(ctx, c, guest, own, o)
 	if err != nil {
@@ -109,8 +106,7 @@ func StartNew(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *
 	return used.Completion(), nil
 }
 
-// stop stops a guest. That a container is stopped already is an error of PVE's and
-// no error here.
+// stop stops a guest. It ignores PVE's error for a container that is already stopped.
 func stop(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, o PowerOptions) (*guestconfig.Config, error) {
 	service := c.Guests(guest.GuestKind())
 	halt := service.Stop

@@ -11,20 +11,20 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
-// rebootTasks are the types of the tasks that reboot a guest.
+// rebootTasks are the task types of a reboot.
 var rebootTasks = map[guestconfig.Kind]string{guestconfig.KindVM: "qmreboot", guestconfig.KindContainer: "vzreboot"}
 
-// restartPatience is how long a guest may stay down before it is started here: PVE
-// starts it a second after its reboot's task has ended, once it has cleaned up.
+// restartPatience is how long a rebooting guest may stay down before the provider starts it. PVE
+// starts it about a second after the reboot task ends, once it has cleaned up.
 const restartPatience = 15 * time.Second
 
-// Reboot shuts a guest down, which brings pending changes into force, and waits
-// until it runs again. When the answer to the call is lost, what it has begun is
-// waited for: a guest is not restarted twice. It returns what the gate read before.
+// Reboot shuts a guest down, which applies pending changes, and waits until it is running again.
+// After a lost response it waits for the reboot that may have started, so a guest is never
+// restarted twice. It returns the configuration from before the reboot.
 //
-// A system that is still booting does not hear that it is to shut down, so that one that
-// has not done so in time is asked once more. It is not stopped hard: a run that is killed
-// between that and the start would leave it off.
+// A system that is still booting ignores the shutdown request, so the request is repeated once
+// after a timeout. The guest is never force-stopped, because a run killed between the stop and the
+// start would leave it off.
 func Reboot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, o PowerOptions) (*guestconfig.Config, error) {
 	before, err := reboot(ctx, c, guest, own, false, o)
 	if apierrors.IsStillRunning(err) {
@@ -34,13 +34,13 @@ func Reboot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *pr
 		return before, err
 	}
 	if err := awaitRestart(ctx, c, guest, o); err != nil {
-		return before, fmt.Errorf("it was shut down for a reboot, could not be started again and is off; start it when the cause is fixed: %w", err)
+		return before, fmt.Errorf("the guest was shut down for a reboot, but failed to start again and is stopped; fix the cause, then start it: %w", err)
 	}
 	return before, nil
 }
 
-// reboot asks for one. asked is set where one was asked for before: the guest may have
-// shut down since.
+// reboot requests one reboot. asked is set if one was requested before, so the guest may have shut
+// down since.
 func reboot(
 	ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, asked bool, o PowerOptions,
 ) (*guestconfig.Config, error) {
@@ -67,10 +67,9 @@ func reboot(
 	})
 }
 
-// awaitRestart waits until a guest runs again that a reboot has shut down. The
-// reboot's task ends before that. Its start is root's, or the HA manager's, and tells
-// nobody else why it failed: a guest that stays down is started once more, by a task
-// whose answer comes here.
+// awaitRestart waits until a guest is running again after a reboot; the reboot task ends before
+// that. The start runs as root or through the HA manager, so its error is not visible to the token.
+// If the guest stays down, it is started again here, which does return the error.
 func awaitRestart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o PowerOptions) error {
 	since := c.Clock.Now()
 	for {
@@ -94,10 +93,9 @@ func awaitRestart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o
 	}
 }
 
-// rebooted reports whether a reboot that was called for at that time has come
-// about: it waits for one that runs, and believes a guest that has been up for
-// no longer than that. PVE tells both in its own time, so that no clocks are
-// compared.
+// rebooted reports whether the reboot requested at called took place. It waits for a running reboot
+// task, and otherwise checks that the uptime is no longer than the time since the request. Neither
+// check compares the local clock with the node's.
 func rebooted(ctx context.Context, c *proxmox.Client, own *proxmox.Owned, called time.Time, o PowerOptions) (bool, error) {
 	kind := own.Config().Kind
 	tasks, err := c.Tasks.List(ctx, own.Node(), proxmox.TaskFilter{VMID: own.VMID(), TypeFilter: rebootTasks[kind], Source: proxmox.TasksActive})

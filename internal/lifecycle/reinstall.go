@@ -15,53 +15,52 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// PVE has no call that rebuilds a container's root volume: "force" overwrites
-// nothing, a template is no backup, and the root volume cannot be handed to
-// another container. So the volumes that are kept move to a second container, the
-// holder; the container is destroyed and made anew under its id; and the volumes
-// move back. The holder also keeps a copy of the firewall and the ACL entries, which PVE
-// deletes with the container; its marker says "creating" until that copy is whole.
+// PVE has no call that rebuilds a container's root volume: "force" overwrites nothing, a template
+// is not a backup, and the root volume cannot be reassigned to another container. So the kept
+// volumes move to a second container, the holder; the container is destroyed and recreated under
+// its VMID; and the volumes move back. The holder also keeps a copy of the firewall and the ACL
+// entries, which PVE deletes with the container. Its marker contains "creating" until that copy is
+// complete.
 //
-// At every step each kept volume is named by the configuration of a container that
-// is ours, and that says why it has it: the holder's description names the
-// container. What is left to do shows in the two containers alone, so that the
-// next run goes on where one was killed. This is what they say:
+// At every step, each kept volume is in the configuration of a managed container, and the holder's
+// description names the container that it belongs to. The remaining work follows from the two
+// containers alone, so the next run can resume after a kill:
 //
-//	container                        holder    what is next
-//	finished, or made from another   –         make the holder
-//	finished, or made from another   there     copy the firewall, move what is kept out, destroy the container
-//	gone                             there     make the container
-//	unfinished, from this source     there     bring back the firewall and what is kept, destroy the holder
-//	unfinished, from this source     –         nothing: configure it, start it, complete it
+//	container                         holder   next step
+//	finished, or from another source  missing  create the holder
+//	finished, or from another source  exists   copy the firewall, move the kept volumes out, destroy the container
+//	gone                              exists   create the container
+//	unfinished, from this source      exists   restore the firewall and the kept volumes, destroy the holder
+//	unfinished, from this source      missing  none: the caller configures, starts and completes it
 
-// ReinstallSpec asks to rebuild a container.
+// ReinstallSpec describes how to rebuild a container.
 type ReinstallSpec struct {
 	Guest proxmox.Guest
-	// Keep are the mount points whose volumes stay ("mp0"). A volume of another guest is
-	// not moved: the new container mounts it again.
+	// Keep lists the mount points whose volumes are kept ("mp0"). A volume owned by another guest
+	// is not moved; the new container mounts it again.
 	Keep []string
-	// New is the container to make. Its id, uid and node are the guest's, and its
-	// settings do not name the mount points that are kept.
+	// New is the container to create. It gets the guest's VMID, UID and node. Its settings must
+	// omit the kept mount points.
 	New ContainerSpec
-	// Hold asks for a holder even where there is nothing to keep, so that a killed run
-	// leaves the container's id in the state: HA rules and replication name it.
+	// Hold creates a holder even if there is nothing to keep, so that the container's VMID stays in
+	// the state after a killed run. HA rules and replication jobs refer to it.
 	Hold bool
-	// Ran says that the container is known to have run, whatever it does now.
+	// Ran is set if the container is known to have been running, regardless of its current state.
 	Ran bool
-	// Had is the configuration that the container has, or had when its reinstallation
-	// began, by key. The holder notes it for a run that finds the container gone.
+	// Had is the container's configuration at the start of the reinstall, by key. The holder
+	// records it for a run that finds the container gone.
 	Had map[string]string
-	// Check is asked right before the container is destroyed, with what is left in
-	// it, and refuses by its error. It may be nil.
+	// Check is called right before the container is destroyed, with its remaining configuration. An
+	// error aborts the destroy. It may be nil.
 	Check func(*guestconfig.Config) error
-	// Power is how to stop the container.
+	// Power configures how the container is stopped.
 	Power PowerOptions
 }
 
-// Reinstall rebuilds a container from a template and brings the volumes that are
-// kept back into it. Its marker says "creating" until the caller's last write, and
-// whether the container is to rest since it did not run. What an earlier run began
-// is finished; it may be repeated after any error.
+// Reinstall rebuilds a container from a template and moves the kept volumes back into it. Until the
+// caller's last write, its marker contains "creating" and records whether the container should stay
+// stopped because it was not running. Reinstall finishes what an earlier run started, and can be
+// repeated after any error.
 func Reinstall(ctx context.Context, c *proxmox.Client, spec ReinstallSpec) (Created, error) {
 	spec.New.VMID, spec.New.UID = spec.Guest.VMID, spec.Guest.UID
 	r := &reinstallation{c: c, spec: spec, guest: spec.Guest, wasRunning: spec.Ran}
@@ -75,22 +74,22 @@ func Reinstall(ctx context.Context, c *proxmox.Client, spec ReinstallSpec) (Crea
 type reinstallation struct {
 	c    *proxmox.Client
 	spec ReinstallSpec
-	// guest is the container, holder the other one; its vmid is 0 where there is none.
+	// guest is the container being reinstalled. holder has VMID 0 if there is no holder.
 	guest, holder proxmox.Guest
 	created       Created
-	// wasRunning tells whether the container ran when the reinstallation began.
+	// wasRunning reports whether the container was running when the reinstall started.
 	wasRunning bool
-	// holdsAccess is set once the holder has a whole copy of the firewall and the ACL.
+	// holdsAccess is set once the holder has a complete copy of the firewall and the ACL.
 	holdsAccess bool
 	// noted and replicas are the configuration and the replication jobs in the holder's notes.
 	noted    map[string]string
 	replicas []replica
-	// foreign are the kept mount points whose volumes another guest owns, as PVE writes them.
+	// foreign are the kept mount points whose volumes another guest owns, in PVE's format.
 	foreign map[string]string
 }
 
 func (r *reinstallation) run(ctx context.Context) error {
-	// The container that is being made is not the one that was seen before.
+	// The recreated container will not have the old one's MAC addresses.
 	r.guest.MACs = ""
 	r.created.Guest = r.guest
 	if err := r.findHolder(ctx); err != nil {
@@ -98,21 +97,21 @@ func (r *reinstallation) run(ctx context.Context) error {
 	}
 	r.setForeignAside()
 	err := r.goOn(ctx)
-	// A killed run may have left PVE destroying the container, which is there, and
-	// ours, until the moment when it is not.
+	// After a killed run, PVE may still be destroying the container, so it can disappear between
+	// two reads.
 	if r.holder.VMID != 0 && r.isGone(err) {
 		err = r.goOn(ctx)
 	}
 	return err
 }
 
-// isGone reports whether an error says that the container is no more.
+// isGone reports whether err means that the container no longer exists.
 func (r *reinstallation) isGone(err error) bool {
 	var refused *proxmox.OwnershipError
 	return apierrors.IsNotFound(err) || errors.As(err, &refused) && refused.VMID == r.guest.VMID && refused.Ownership == proxmox.Gone
 }
 
-// goOn does what is left to do, by what the two containers say.
+// goOn performs the remaining steps, based on the state of the two containers.
 func (r *reinstallation) goOn(ctx context.Context) error {
 	s, err := settled(ctx, r.c, r.guest, r.guest.Node)
 	if err != nil {
@@ -136,13 +135,13 @@ func (r *reinstallation) goOn(ctx context.Context) error {
 	return r.c.Gate.Refusal(r.guest, s)
 }
 
-// isNew reports whether the container was made from what is wanted now.
+// isNew reports whether the container was created from the wanted source.
 func (r *reinstallation) isNew(config *guestconfig.Config) bool {
 	marker, _ := config.Marker()
 	return marker.Creating && marker.Source == r.spec.New.Source && r.spec.New.Source != ""
 }
 
-// replace takes what is kept out of the container and destroys it.
+// replace moves the kept volumes out of the container, destroys it and recreates it.
 func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config) error {
 	if protected(config) {
 		return ErrProtected
@@ -155,7 +154,7 @@ func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config
 		return err
 	}
 	marker, _ := config.Marker()
-	toRun := marker.Creating && !marker.Rests // It was not started yet.
+	toRun := marker.Creating && !marker.Rests // It has not been started yet.
 	r.wasRunning = r.wasRunning || status.Running() || toRun
 	if err := r.prepareHolder(ctx, marker); err != nil {
 		return err
@@ -167,7 +166,7 @@ func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config
 		return err
 	}
 	if _, err := stop(ctx, r.c, r.guest, nil, r.spec.Power); err != nil {
-		return fmt.Errorf("stop it: %w", err)
+		return fmt.Errorf("stop the container: %w", err)
 	}
 	for _, slot := range r.spec.Keep {
 		if err := r.move(ctx, r.guest, r.holder, slot); err != nil {
@@ -188,8 +187,8 @@ func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config
 	return r.build(ctx)
 }
 
-// dropPending reverts pending changes of what is kept. The stop would apply them, and a pending
-// removal would detach the volume; the new container gets its settings anyway.
+// dropPending reverts pending changes to the kept mount points. Stopping would apply them, and a
+// pending removal would detach the volume. The new container gets its settings anyway.
 func (r *reinstallation) dropPending(ctx context.Context, config *guestconfig.Config) error {
 	waiting := func(config *guestconfig.Config) []string {
 		return slices.DeleteFunc(config.PendingKeys(), func(key string) bool { return !slices.Contains(r.spec.Keep, key) })
@@ -201,16 +200,16 @@ func (r *reinstallation) dropPending(ctx context.Context, config *guestconfig.Co
 		return proxmox.ConfigUpdate{Revert: waiting(config)}, nil
 	})
 	if err != nil {
-		return fmt.Errorf("revert what is pending of %s: %w", strings.Join(waiting(config), ", "), err)
+		return fmt.Errorf("revert the pending changes to %s: %w", strings.Join(waiting(config), ", "), err)
 	}
 	return nil
 }
 
-// mayDestroy refuses to destroy a container that still holds what is kept.
+// mayDestroy returns an error if the container still has a kept volume.
 func (r *reinstallation) mayDestroy(config *guestconfig.Config) error {
 	for _, slot := range r.spec.Keep {
 		if config.Get(slot) != "" || config.Pending[slot] != "" {
-			return fmt.Errorf("%s is to be kept and is still in it", slot)
+			return fmt.Errorf("%s is in reinstall.keep, but is still attached to the container", slot)
 		}
 	}
 	if r.spec.Check == nil {
@@ -219,8 +218,8 @@ func (r *reinstallation) mayDestroy(config *guestconfig.Config) error {
 	return r.spec.Check(config)
 }
 
-// KeptLostError is a volume that a reinstallation is to keep and that is in neither
-// container: somebody destroyed the one that had it, or took it out.
+// KeptLostError reports that a kept volume is in neither container, because it was detached or its
+// container was destroyed.
 type KeptLostError struct {
 	// Slot is the mount point, such as mp0.
 	Slot string
@@ -230,8 +229,7 @@ func (e *KeptLostError) Error() string {
 	return e.Slot + " is in reinstall.keep, but neither the container nor its temporary holder has it"
 }
 
-// demandKept refuses to begin, or to go on, where a volume that is to be kept is
-// nowhere to be found.
+// demandKept returns an error if a kept mount point is missing or is not a volume.
 func (r *reinstallation) demandKept(ctx context.Context, config *guestconfig.Config) error {
 	held := map[string]codec.Mount{}
 	if r.holder.VMID != 0 {
@@ -248,22 +246,22 @@ func (r *reinstallation) demandKept(ctx context.Context, config *guestconfig.Con
 		case !here && !there:
 			return &KeptLostError{Slot: slot}
 		case here && !mount.IsVolume():
-			return fmt.Errorf("%s is to be kept, but it is %s, no volume", slot, mount.Volume)
+			return fmt.Errorf("%s is in reinstall.keep, but it mounts %s, which is not a storage volume", slot, mount.Volume)
 		}
 	}
 	return nil
 }
 
-// build makes the container anew, under its id.
+// build recreates the container under its VMID.
 func (r *reinstallation) build(ctx context.Context) error {
 	spec := r.spec.New
 	spec.Node, spec.Rests = r.guest.Node, !r.wasRunning
-	// What is kept could not come back into a protected one: the caller's last write
-	// protects it.
+	// Volumes cannot be moved into a protected container. The caller's last write enables
+	// protection.
 	spec.Settings = maps.Clone(spec.Settings)
 	delete(spec.Settings, "protection")
 	if r.holder.VMID != 0 {
-		spec.Node = r.holder.Node // The volumes are there.
+		spec.Node = r.holder.Node // The volumes are on that node.
 		if err := r.demandHeld(ctx); err != nil {
 			return err
 		}
@@ -272,7 +270,7 @@ func (r *reinstallation) build(ctx context.Context) error {
 	created.Warnings = append(r.created.Warnings, created.Warnings...)
 	r.created = created
 	r.created.Guest.VMID, r.created.Guest.UID = r.guest.VMID, r.guest.UID
-	r.created.Guest.Node = cmp.Or(r.created.Guest.Node, spec.Node) // Where it failed is where it goes on.
+	r.created.Guest.Node = cmp.Or(r.created.Guest.Node, spec.Node) // After a failure, the next run resumes on this node.
 	if err != nil {
 		return err
 	}
@@ -280,16 +278,16 @@ func (r *reinstallation) build(ctx context.Context) error {
 	return r.moveBack(ctx)
 }
 
-// demandHeld refuses to build while the holder lacks a volume that is to be kept.
+// demandHeld returns an error if the holder lacks a kept volume.
 func (r *reinstallation) demandHeld(ctx context.Context) error {
 	return r.demandKept(ctx, &guestconfig.Config{Kind: guestconfig.KindContainer, Node: r.guest.Node, VMID: r.guest.VMID})
 }
 
-// moveBack brings the firewall, the ACL and the kept volumes back and destroys the holder.
+// moveBack restores the firewall, the ACL and the kept volumes, and destroys the holder.
 func (r *reinstallation) moveBack(ctx context.Context) error {
 	r.created.Guest = r.guest
 	if r.holder.VMID != 0 {
-		r.created.Own = nil // The moves spend others.
+		r.created.Own = nil // The moves below make this permission stale.
 		if err := r.restoreAccess(ctx); err != nil {
 			return err
 		}
@@ -311,7 +309,7 @@ func (r *reinstallation) moveBack(ctx context.Context) error {
 	return nil
 }
 
-// setForeignAside takes the volumes of other guests out of those that move.
+// setForeignAside excludes volumes owned by other guests from those to move.
 func (r *reinstallation) setForeignAside() {
 	r.foreign = map[string]string{}
 	r.spec.Keep = slices.DeleteFunc(slices.Clone(r.spec.Keep), func(slot string) bool {
@@ -340,8 +338,8 @@ func (r *reinstallation) mountForeign(ctx context.Context) error {
 	return nil
 }
 
-// move hands a volume over. A container that somebody has started meanwhile, or HA,
-// is stopped once more.
+// move reassigns a volume. If a user or HA has started the container in the meantime, it is stopped
+// again.
 func (r *reinstallation) move(ctx context.Context, from, to proxmox.Guest, slot string) error {
 	err := moveVolume(ctx, r.c, from, to, slot)
 	if !apierrors.IsRunning(err) {
@@ -353,10 +351,10 @@ func (r *reinstallation) move(ctx context.Context, from, to proxmox.Guest, slot 
 	return moveVolume(ctx, r.c, from, to, slot)
 }
 
-// errHolding says that a holder is not empty.
-var errHolding = errors.New("it still holds volumes")
+// errHolding reports that a holder is not empty.
+var errHolding = errors.New("the temporary container still has volumes")
 
-// leftIn names the volumes that a holder has beside its own root.
+// leftIn returns the slots of a holder's volumes, except its root volume.
 func leftIn(config *guestconfig.Config) []string {
 	slots := slices.Sorted(maps.Keys(config.Unused()))
 	for _, slot := range slices.Sorted(maps.Keys(config.Mounts())) {

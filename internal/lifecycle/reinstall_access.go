@@ -12,16 +12,16 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// PVE deletes a container's firewall and ACL entries with it. A reinstallation copies
-// both to the holder before it stops the container, and back before the first start.
-// They are the holder's own firewall and ACL rather than lines in its notes: those are
-// limited in size, and whoever may edit notes could have the provider grant any role.
+// PVE deletes a container's firewall and ACL entries with the container. A reinstall copies both to
+// the holder before it stops the container, and back before the first start. They are stored as the
+// holder's own firewall and ACL, not in its notes: notes are limited in size, and anyone who can
+// edit them could make the provider grant any role.
 
-// restoredACL is what the client's view calls a container of [NoteACLRestored].
+// restoredACL is the kind under which [NoteACLRestored] records a container in the client's view.
 const restoredACL = "restored ACL"
 
-// NoteACLRestored notes that this run finishes an interrupted reinstall. A refresh in between may
-// have dropped the container's ACL entries from the state, and they exist again afterwards.
+// NoteACLRestored records that this run finishes an interrupted reinstall. A refresh in between may
+// have dropped the container's ACL entries from the state, although they exist again afterward.
 func NoteACLRestored(c *proxmox.Client, vmid int) { c.View.Expect(restoredACL, strconv.Itoa(vmid)) }
 
 // IsACLRestored reports whether [NoteACLRestored] was called for one of the guests.
@@ -29,7 +29,7 @@ func IsACLRestored(c *proxmox.Client, vmids ...int) bool {
 	return slices.ContainsFunc(vmids, func(vmid int) bool { return c.View.Expects(restoredACL, strconv.Itoa(vmid), "") })
 }
 
-// guestAccess is who and what may reach a guest: its firewall and its ACL entries.
+// guestAccess is a guest's firewall and ACL entries.
 type guestAccess struct {
 	options map[string]string
 	aliases []proxmox.FirewallAlias
@@ -58,7 +58,8 @@ func readAccess(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (gu
 		a.acl, err = c.Access.GuestACL(ctx, guest.VMID)
 	}
 	if err == nil {
-		// Both read as empty once PVE destroys the container, which removes its marker first.
+		// Both read as empty while PVE destroys the container. It removes the marker first, so
+		// check that the marker is still there.
 		_, err = c.Gate.Own(ctx, guest)
 	}
 	if err != nil {
@@ -94,8 +95,8 @@ func readFirewall(ctx context.Context, c *proxmox.Client, scope proxmox.Firewall
 	return a, nil
 }
 
-// writeAccess gives a container exactly this firewall and these ACL entries. It continues
-// a copy that was interrupted. The warnings name the entries that PVE denies the token.
+// writeAccess gives a container exactly this firewall and these ACL entries. It resumes an
+// interrupted copy. The warnings list the ACL entries that the token may not grant.
 func writeAccess(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, want guestAccess) (warnings []string, err error) {
 	err = c.Retry(ctx, func() (again bool, _ error) {
 		has, err := readAccess(ctx, c, guest)
@@ -118,8 +119,8 @@ func writeAccess(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, wa
 	return warnings, nil
 }
 
-// accessWriter is one attempt of [writeAccess]. After the first error it makes no more calls.
-// It sends no digests: the container is stopped and unfinished, so nobody else edits it.
+// accessWriter is one attempt of [writeAccess]. It sends no more requests after the first error. It
+// sends no digests, because nobody else edits a stopped, unfinished container.
 type accessWriter struct {
 	c         *proxmox.Client
 	guest     proxmox.Guest
@@ -129,7 +130,7 @@ type accessWriter struct {
 	err       error
 }
 
-// change makes one call behind the gate; what names its object in an error.
+// change makes one call through the gate. what names its object in errors.
 func (w *accessWriter) change(ctx context.Context, what string, call func(*proxmox.Owned) error) {
 	if w.err != nil {
 		return
@@ -143,8 +144,8 @@ func (w *accessWriter) change(ctx context.Context, what string, call func(*proxm
 	}
 }
 
-// clearRules removes rules from the top until the rest is the end of the wanted list:
-// PVE inserts at the top only.
+// clearRules removes rules from the top until the remainder is a suffix of the wanted list, because
+// PVE only inserts at the top.
 func (w *accessWriter) clearRules(ctx context.Context) {
 	has, want := w.has.rules, w.want.rules
 	same := 0
@@ -215,7 +216,7 @@ func (w *accessWriter) writeACL(ctx context.Context) {
 			if !apierrors.IsPermission(err) && !w.mayBeDenied(ctx, err) {
 				return err
 			}
-			w.warnings = append(w.warnings, fmt.Sprintf("the ACL entry %s was not kept, since the token may not grant it; add it again: %v", entry, err))
+			w.warnings = append(w.warnings, fmt.Sprintf("the ACL entry %s was lost because the token is not allowed to grant it; add it again manually: %v", entry, err))
 			return nil
 		})
 	}
@@ -233,7 +234,7 @@ func (w *accessWriter) mayBeDenied(ctx context.Context, err error) bool {
 	return err == nil && !held.Has(path, "Permissions.Modify")
 }
 
-// without returns the items of a list that another one lacks, in their order.
+// without returns the items of list that are not in other, in order.
 func without[T comparable](list, other []T) []T {
 	known := make(map[T]bool, len(other))
 	for _, item := range other {

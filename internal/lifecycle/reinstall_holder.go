@@ -16,8 +16,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// keepsKey begins the line in a holder's description that says for whom it holds
-// volumes:
+// keepsKey starts the line in a holder's description that identifies the container whose volumes it
+// holds:
 //
 //	terraform-proxmox-keeps=<uuid>/<vmid>[ running]
 const (
@@ -25,11 +25,11 @@ const (
 	keepsRunning = " running"
 )
 
-// hadKey begins the line that says what the other container had, encoded as a query.
+// hadKey starts the line that records the container's old configuration, encoded as a URL query.
 const hadKey = "terraform-proxmox-had="
 
-// hadLine is that line. Notes that leave no room for it are left out; used is the length
-// of the holder's other lines.
+// hadLine returns the hadKey line. The container's description is omitted if it does not fit; used
+// is the length of the holder's other lines.
 func hadLine(had map[string]string, used int) string {
 	values := url.Values{}
 	for key, value := range had {
@@ -42,7 +42,7 @@ func hadLine(had map[string]string, used int) string {
 	return hadKey + values.Encode()
 }
 
-// hadIn reads the line; nil where there is none.
+// hadIn parses the hadKey line. It returns nil if there is none.
 func hadIn(description string) map[string]string {
 	for line := range codec.DescriptionLines(description) {
 		text, ok := strings.CutPrefix(line, hadKey)
@@ -57,7 +57,7 @@ func hadIn(description string) map[string]string {
 	return nil
 }
 
-// keepsLine is that line.
+// keepsLine returns the keepsKey line.
 func keepsLine(guest proxmox.Guest, running bool) string {
 	line := keepsKey + guest.UID + "/" + strconv.Itoa(guest.VMID)
 	if running {
@@ -66,8 +66,8 @@ func keepsLine(guest proxmox.Guest, running bool) string {
 	return line
 }
 
-// keepsFor reports whether a description is that of a holder of the guest's
-// volumes, and whether the guest ran when it was made.
+// keepsFor reports whether a description belongs to a holder of the guest's volumes, and whether
+// the guest was running when the holder was created.
 func keepsFor(guest proxmox.Guest, description string) (running, ok bool) {
 	for line := range codec.DescriptionLines(description) {
 		switch line {
@@ -80,44 +80,42 @@ func keepsFor(guest proxmox.Guest, description string) (running, ok bool) {
 	return false, false
 }
 
-// holderName is the host name of a container that holds another's volumes.
+// holderName returns the hostname of a guest's holder.
 func holderName(guest proxmox.Guest) string { return fmt.Sprintf("keeps-%d", guest.VMID) }
 
-// Holder is a container that holds the volumes of another one, which was being
-// reinstalled.
+// Holder is a temporary container that holds the volumes of a container being reinstalled.
 type Holder struct {
 	Guest proxmox.Guest
 	// Slots are the mount points whose volumes it holds.
 	Slots      []string
 	WasRunning bool
-	// Had is what the other container had when its reinstallation began, by key.
+	// Had is the other container's configuration at the start of its reinstall, by key.
 	Had map[string]string
-	// HasAccess is set where it has a whole copy of the other one's firewall and ACL.
+	// HasAccess is set if it has a complete copy of the other container's firewall and ACL.
 	HasAccess bool
 
 	replicas []replica
 }
 
-// UnclearHolderError is a container with the name of one that holds the volumes of
-// another, and without the notes that would prove it. To take that as absence could
-// lose those volumes.
+// UnclearHolderError reports a container that has a holder's name but lacks the notes that would
+// confirm it. Ignoring it could lose the volumes.
 type UnclearHolderError struct {
 	Node string
 	VMID int
-	// Guest is whose volumes it may hold.
+	// Guest is the guest whose volumes it may hold.
 	Guest proxmox.Guest
 }
 
 func (e *UnclearHolderError) Error() string {
 	name := holderName(e.Guest)
-	return fmt.Sprintf("%s may hold volumes of %s, whose reinstallation was not finished: it has the name of such a container, and its notes do not say so any more. "+
-		"Write the line %q into them, and the line of its marker, or give it another name if it is somebody else's",
+	return fmt.Sprintf("%s may hold volumes of %s from an unfinished reinstall: it has the name of the temporary container, but its "+
+		"notes no longer identify it as one. Add the line %q and its ownership marker back to its notes, or rename it if it is unrelated",
 		proxmox.NameGuest(guestconfig.KindContainer, e.VMID, name, e.Node), e.Guest, keepsLine(e.Guest, false))
 }
 
-// Holders finds the containers that hold a guest's volumes, on whatever node. One
-// that cannot be read is an error: it may be the one. So is one whose notes are gone
-// ([*UnclearHolderError]). Those that were found are returned beside the error.
+// Holders finds the containers on any node that hold a guest's volumes. A candidate that cannot be
+// read is an error, because it could be a holder. So is one whose notes were removed
+// ([*UnclearHolderError]). The holders that were found are returned even on error.
 func Holders(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]Holder, error) {
 	resources, err := c.Cluster.Resources(ctx, "vm")
 	if err != nil {
@@ -137,7 +135,7 @@ func Holders(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]Hol
 			continue
 		}
 		if err != nil {
-			doubt = fmt.Errorf("find out whether %s holds volumes of %s: %w", proxmox.NameGuest(guestconfig.KindContainer, r.VMID, r.Name, r.Node), guest, err)
+			doubt = fmt.Errorf("check whether %s holds volumes of %s: %w", proxmox.NameGuest(guestconfig.KindContainer, r.VMID, r.Name, r.Node), guest, err)
 			continue
 		}
 		running, keeps := keepsFor(guest, config.Description())
@@ -155,8 +153,8 @@ func Holders(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]Hol
 	return found, doubt
 }
 
-// isNamedOtherwise reports whether a container is known not to have the name of the guest's
-// holder. A holder is made beside its guest: there, only the node's own word counts.
+// isNamedOtherwise reports whether a container is known not to have the name of the guest's holder.
+// A holder is created on its guest's node, so on that node only the node's own list is trusted.
 func isNamedOtherwise(ctx context.Context, c *proxmox.Client, r proxmox.Resource, guest proxmox.Guest) bool {
 	if r.Node == guest.Node {
 		if _, err := c.View.LiveGuests(ctx, r.Node, guestconfig.KindContainer); err != nil {
@@ -167,15 +165,15 @@ func isNamedOtherwise(ctx context.Context, c *proxmox.Client, r proxmox.Resource
 	return err == nil && !named
 }
 
-// HeldFor reports whether there is a container by whose name it may hold volumes of
-// the guest, as far as the shared view knows: it costs a refresh no call for each guest. Where
-// the cluster lists one without its name, as a new one for ten seconds, its node's list tells.
+// HeldFor reports whether the shared view has a container named like the guest's holder. It adds no
+// per-guest request to a refresh. If the cluster lists a container without a name, as it does for
+// ten seconds after creation, the node's list is used.
 func HeldFor(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (bool, error) {
 	resources, err := c.View.Guests(ctx)
 	if err != nil {
 		return false, err
 	}
-	// A holder is made beside its guest, and the refresh has read that node's list.
+	// A holder is created on its guest's node, and the refresh has already read that node's list.
 	beside, err := c.View.LiveGuests(ctx, guest.Node, guestconfig.KindContainer)
 	name := holderName(guest)
 	return slices.ContainsFunc(resources, func(r proxmox.Resource) bool {
@@ -190,13 +188,12 @@ func HeldFor(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (bool,
 	}), err
 }
 
-// mayHold reports whether a listed guest may be a container that holds volumes of
-// another one, whatever its name.
+// mayHold reports whether a listed guest could be a holder for guest, regardless of its name.
 func mayHold(c *proxmox.Client, r proxmox.Resource, guest proxmox.Guest) bool {
 	return r.Type == string(guestconfig.KindContainer) && c.VMIDRange().Contains(r.VMID) && r.VMID != guest.VMID
 }
 
-// findHolder takes the holder of an earlier run over.
+// findHolder takes over the holder of an earlier run.
 func (r *reinstallation) findHolder(ctx context.Context) error {
 	holders, err := Holders(ctx, r.c, r.guest)
 	if err != nil {
@@ -222,11 +219,11 @@ func (r *reinstallation) findHolder(ctx context.Context) error {
 	return nil
 }
 
-// prepareHolder creates the holder where one is needed, and copies the container's firewall
-// and ACL to it. marker is the container's.
+// prepareHolder creates the holder if one is needed, and copies the container's firewall and ACL to
+// it. marker is the container's marker.
 func (r *reinstallation) prepareHolder(ctx context.Context, marker codec.Marker) error {
 	if r.holdsAccess && marker.Creating && marker.Source != Reopened {
-		return nil // An interrupted reinstallation created this container: the holder has the original.
+		return nil // An interrupted reinstall created this container, so the holder has the original.
 	}
 	access, err := readAccess(ctx, r.c, r.guest)
 	if err != nil {
@@ -270,9 +267,8 @@ func (r *reinstallation) restoreAccess(ctx context.Context) error {
 	return err
 }
 
-// makeHolder makes the container that the kept volumes move to: in the same pool
-// and on the same node, with a root volume like the new one, since PVE makes none
-// without a template.
+// makeHolder creates the holder in the same pool and on the same node. It gets a root volume like
+// the new container's, because PVE cannot create a container without a template.
 func (r *reinstallation) makeHolder(ctx context.Context) error {
 	spec := r.spec.New
 	spec.VMID, spec.UID, spec.Node, spec.Source = 0, codec.NewUID(), r.guest.Node, ""
@@ -297,7 +293,7 @@ func (r *reinstallation) makeHolder(ctx context.Context) error {
 	return nil
 }
 
-// adoptHolder takes over the holder that an earlier run had begun.
+// adoptHolder takes over a holder that an earlier run started to create.
 func (r *reinstallation) adoptHolder(ctx context.Context, cause error) error {
 	if err := r.findHolder(ctx); err != nil {
 		return err
@@ -316,16 +312,16 @@ func (r *reinstallation) destroyHolder(ctx context.Context) error {
 	return err
 }
 
-// destroyEmpty destroys a holder that holds nothing any more.
+// destroyEmpty destroys a holder, provided that it is empty.
 func destroyEmpty(ctx context.Context, c *proxmox.Client, holder proxmox.Guest) error {
 	_, err := Destroy(ctx, c, holder, DestroyOptions{Check: mustBeEmpty})
 	return err
 }
 
-// HoldsFor reports whether the guest is a container that was made to hold the
-// volumes of another one which is being reinstalled, and the id of that one. It
-// carries a marker of its own, so that it can be destroyed, and is nobody's
-// resource. Who merely copied its description has lost its marker with that.
+// HoldsFor reports whether the guest is the holder of a reinstall, and returns the VMID of the
+// container being reinstalled. A holder has its own marker, so that it can be destroyed, but
+// belongs to no resource. A guest with a copy of its description does not count, because the marker
+// is not valid there.
 func HoldsFor(c *guestconfig.Config) (vmid int, holds bool) {
 	if _, marked := c.Marker(); !marked || c.Kind != guestconfig.KindContainer {
 		return 0, false

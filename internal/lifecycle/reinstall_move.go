@@ -13,23 +13,23 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// taskMove is the type of the task that hands a volume over. Its id names both
-// containers: "20001-mp0>20000-mp0".
+// taskMove is the type of the task that reassigns a volume. Its ID names both containers:
+// "20001-mp0>20000-mp0".
 const taskMove = "move_volume"
 
-// errProtectedMove says why a volume is not moved. PVE takes it out of the one
-// configuration before the other one's protection refuses it, and then nobody has it.
-// That neither is protected meanwhile the digests of both see to.
-var errProtectedMove = errors.New("one of them is protected, and PVE would lose the volume: set protection to off first")
+// errProtectedMove reports that a volume was not moved because a container is protected. PVE
+// removes the volume from the source before the target's protection rejects it, which leaves it in
+// neither. The digests of both configurations guard against protection being enabled concurrently.
+var errProtectedMove = errors.New("one of the two containers is protected, so Proxmox VE would lose the volume: turn off protection first")
 
-// misplacedError says that a volume is in both containers or in neither: by two
-// reads, between which PVE may have moved it.
+// misplacedError reports that a slot is filled in both containers or in neither. This is based on
+// two reads, and PVE may have moved the volume between them.
 type misplacedError struct{ text string }
 
 func (e *misplacedError) Error() string { return e.text }
 
-// moveVolume hands a volume from one container to another, under the same slot. It
-// is done already if only the other one has it.
+// moveVolume reassigns a volume from one container to the same slot of another. It does nothing if
+// only the target has it.
 func moveVolume(ctx context.Context, c *proxmox.Client, from, to proxmox.Guest, slot string) error {
 	idle := false
 	return c.Retry(ctx, func() (again bool, _ error) {
@@ -42,14 +42,14 @@ func moveVolume(ctx context.Context, c *proxmox.Client, from, to proxmox.Guest, 
 		if lookErr != nil {
 			return false, fmt.Errorf("%w: %w", err, lookErr)
 		}
-		// A move may have ended between the two reads: only a second pair tells.
+		// A move may have ended between the two reads, so read both again to be sure.
 		again = moving || !idle
 		idle = !moving
 		return again, err
 	})
 }
 
-// isMoving reports whether a volume is being moved from the container or to it.
+// isMoving reports whether a volume is being moved from or to the container.
 func isMoving(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (bool, error) {
 	running, err := c.Tasks.Running(ctx, guest.Node, taskMove)
 	if err != nil {
@@ -80,7 +80,7 @@ func tryMove(ctx context.Context, c *proxmox.Client, from, to proxmox.Guest, slo
 	case here == "":
 		return &misplacedError{fmt.Sprintf("%s is in neither %s nor %s", slot, from, to)}
 	case there != "":
-		return &misplacedError{fmt.Sprintf("%s is in %s, and %s has another volume in its place", slot, from, to)}
+		return &misplacedError{fmt.Sprintf("%s is in %s, but %s already has another volume in that slot", slot, from, to)}
 	}
 	volume, err := c.Gate.OwnVolume(ctx, source, slot)
 	if err != nil {

@@ -12,10 +12,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// PVE destroys no container that has a replication job. The holder's notes have a line for
-// each job, from which it is created again under the same id.
+// PVE does not destroy a container that has a replication job. The holder's notes record each job
+// in one line, from which it is recreated with the same ID.
 
-// replicaKey begins such a line; the job's number, target and settings follow as a query.
+// replicaKey starts the line of a job. The job's number, target and settings follow as a URL query.
 const replicaKey = "terraform-proxmox-replica="
 
 // replica is a replication job of a container that is being reinstalled.
@@ -33,7 +33,7 @@ func (j replica) line() string {
 	return replicaKey + values.Encode()
 }
 
-// replicasIn reads the jobs in a holder's notes.
+// replicasIn parses the jobs in a holder's notes.
 func replicasIn(description string) []replica {
 	var jobs []replica
 	for line := range codec.DescriptionLines(description) {
@@ -69,7 +69,7 @@ func (r *reinstallation) findReplicas(ctx context.Context) error {
 	return nil
 }
 
-// stopReplicas removes the jobs that the holder has noted, and their copies.
+// stopReplicas removes the jobs recorded in the holder, and their replicas.
 func (r *reinstallation) stopReplicas(ctx context.Context) error {
 	targets := make([]string, len(r.replicas))
 	for i, job := range r.replicas {
@@ -78,7 +78,7 @@ func (r *reinstallation) stopReplicas(ctx context.Context) error {
 	return StopReplicating(ctx, r.c, r.guest, targets, targets)
 }
 
-// restoreReplicas creates those jobs again.
+// restoreReplicas recreates the jobs recorded in the holder.
 func (r *reinstallation) restoreReplicas(ctx context.Context) error {
 	for _, job := range r.replicas {
 		err := changeJobs(ctx, r.c, &r.guest, func(own *proxmox.Owned, all []proxmox.ReplicationJob) error {
@@ -90,7 +90,7 @@ func (r *reinstallation) restoreReplicas(ctx context.Context) error {
 			return r.c.Replication.Create(ctx, own, job.number, job.target, proxmox.ConfigUpdate{Set: job.settings})
 		})
 		if err != nil {
-			return fmt.Errorf("create the replication job to %s again: %w", job.target, err)
+			return fmt.Errorf("recreate the replication job to %s: %w", job.target, err)
 		}
 	}
 	return nil

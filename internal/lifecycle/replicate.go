@@ -9,20 +9,21 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// removalPause is the longest time between two looks at jobs that are being removed: PVE runs the
-// jobs of a node one after another, and begins once a minute.
+// removalPause is the maximum interval between polls of jobs that are being removed. PVE starts a
+// node's jobs once a minute and runs them one at a time.
 const removalPause = 5 * time.Second
 
-// Replicate has PVE copy a guest's volumes to a node. targets are all nodes that they are to
-// be copied to, see [proxmox.ReplicationsTo]. build is given what is configured of the job,
-// nil where there is none, and says what to change; it is asked anew after a lost answer.
+// Replicate creates or updates the job that replicates a guest's volumes to target. targets are all
+// the nodes to replicate to; see [proxmox.ReplicationsTo]. build receives the job's current
+// settings, nil if there is no job, and returns the update; it is called again after a lost
+// response.
 func Replicate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, target string, targets []string, build func(has map[string]string) (proxmox.ConfigUpdate, error)) error {
 	for {
 		var leaving []string
 		err := changeJobs(ctx, c, &guest, func(own *proxmox.Owned, all []proxmox.ReplicationJob) error {
 			job, exists := proxmox.ReplicationsTo(all, guest, targets)[target]
 			if exists && job.Removing != "" {
-				leaving = []string{job.ID} // PVE takes no second job to the same node.
+				leaving = []string{job.ID} // PVE allows only one job per target node.
 				return nil
 			}
 			var has map[string]string
@@ -34,7 +35,7 @@ func Replicate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, targ
 			case err != nil:
 				return err
 			case !exists && target == guest.Node:
-				return fmt.Errorf("%s is on that node itself", guest)
+				return fmt.Errorf("%s is already on that node", guest)
 			case !exists:
 				return c.Replication.Create(ctx, own, freeNumber(all, guest.VMID), target, update)
 			case empty(update):
@@ -46,7 +47,7 @@ func Replicate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, targ
 			err = AwaitRemoval(ctx, c, guest, leaving)
 		}
 		if err != nil {
-			return fmt.Errorf("replicate it to %s: %w", target, err)
+			return fmt.Errorf("replicate the guest to %s: %w", target, err)
 		}
 		if leaving == nil {
 			return nil
@@ -54,8 +55,8 @@ func Replicate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, targ
 	}
 }
 
-// changeJobs performs a change with all jobs as they are right then, and notes in the guest
-// where the gate has found it: which job goes where depends on that.
+// changeJobs calls change with the current list of all jobs. It first sets guest.Node to the node
+// where the gate found the guest, because the jobs' targets depend on it.
 func changeJobs(ctx context.Context, c *proxmox.Client, guest *proxmox.Guest, change func(*proxmox.Owned, []proxmox.ReplicationJob) error) error {
 	_, err := perform(ctx, c, *guest, nil, func(own *proxmox.Owned) error {
 		all, err := c.Replication.Jobs(ctx)
@@ -68,7 +69,7 @@ func changeJobs(ctx context.Context, c *proxmox.Client, guest *proxmox.Guest, ch
 	return err
 }
 
-// freeNumber is the lowest number that no job of a guest has.
+// freeNumber returns the lowest job number that the guest does not use.
 func freeNumber(jobs []proxmox.ReplicationJob, vmid int) int {
 	number := 0
 	for slices.ContainsFunc(jobs, func(job proxmox.ReplicationJob) bool { return int(job.Guest) == vmid && job.Number() == number }) {
@@ -77,8 +78,8 @@ func freeNumber(jobs []proxmox.ReplicationJob, vmid int) int {
 	return number
 }
 
-// StopReplicating removes the jobs that copy a guest to some nodes, and waits until they and
-// the copies are gone. targets are all nodes that the volumes were copied to.
+// StopReplicating removes a guest's replication jobs to the nodes in to, and waits until the jobs
+// and their replicas are gone. targets are all the nodes that the guest was replicated to.
 func StopReplicating(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, to, targets []string) error {
 	var marked []string
 	for _, target := range to {
@@ -93,14 +94,15 @@ func StopReplicating(ctx context.Context, c *proxmox.Client, guest proxmox.Guest
 			return c.Replication.Remove(ctx, own, job.Number())
 		})
 		if err != nil {
-			return fmt.Errorf("stop its replication to %s: %w", target, err)
+			return fmt.Errorf("stop the guest's replication to %s: %w", target, err)
 		}
 	}
 	return AwaitRemoval(ctx, c, guest, marked)
 }
 
-// AwaitRemoval waits until PVE has removed jobs of a guest, and the copies with them. One
-// whose target does not answer is tried again each minute, in vain until that is back.
+// AwaitRemoval waits until PVE has removed a guest's jobs and their replicas. If a target does not
+// respond, PVE retries every minute until it is back; AwaitRemoval returns an error at the first
+// such failure.
 func AwaitRemoval(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, ids []string) error {
 	failures := map[string]int64{}
 	for pause := time.Second; len(ids) > 0; pause = min(2*pause, removalPause) {
@@ -116,14 +118,14 @@ func AwaitRemoval(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, i
 		for _, run := range runs {
 			before, seen := failures[run.ID]
 			if err == nil && seen && isOne(run) && int64(run.FailCount) > before {
-				return fmt.Errorf("PVE cannot remove the replication job %s and the copies on %s as yet, and tries again each minute: %s", run.ID, run.Target, run.Error)
+				return fmt.Errorf("Proxmox VE cannot remove the replication job %s and its replicas on %s yet, and retries every minute: %s", run.ID, run.Target, run.Error)
 			}
 			if !seen {
 				failures[run.ID] = int64(run.FailCount)
 			}
 		}
 		if err := c.Clock.Sleep(ctx, pause); err != nil {
-			return fmt.Errorf("PVE has not removed the replication jobs %v yet, which it does when they run next: %w", ids, err)
+			return fmt.Errorf("Proxmox VE has not removed the replication jobs %v yet; it will at their next run: %w", ids, err)
 		}
 	}
 	return nil

@@ -11,11 +11,11 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// ResumeClone goes on with a clone that [CreateClone] was interrupted in:
-// it waits for the task, if that was known, and for PVE to be done with the
-// guest, and verifies the marker. A clone that failed meanwhile is an error, of
-// the task or an [*proxmox.OwnershipError] that says Gone, and then Created.Guest is
-// empty. Interrupted again, it returns an [*apierrors.InterruptedError] and the guest.
+// ResumeClone continues a clone after [CreateClone] was interrupted. It waits for the task, if
+// known, and for PVE to finish with the guest, then verifies the marker. If the clone has failed in
+// the meantime, it returns the task's error or an [*proxmox.OwnershipError] with Gone, and
+// Created.Guest is empty. If it is interrupted again, it returns an [*apierrors.InterruptedError]
+// and the guest.
 func ResumeClone(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, upid codec.UPID) (Created, error) {
 	node := guest.Node
 	var warnings []string
@@ -26,7 +26,7 @@ func ResumeClone(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, up
 		if ctx.Err() != nil {
 			return Created{Guest: guest}, err
 		}
-		// A task that PVE has forgotten tells nothing; the guest does.
+		// Only a failed task matters. If PVE no longer knows the task, the guest shows the result.
 		errors.As(err, &failed)
 		warnings = warningsOf(result)
 	}
@@ -54,9 +54,9 @@ func ResumeClone(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, up
 	return created(guest, own, warnings), nil
 }
 
-// settled looks at a guest until PVE is done with making it, moving it to its node, or
-// destroying it. node is where that task runs, if it does. What nobody works on is returned
-// as it is.
+// settled polls a guest until PVE has finished creating it, moving it to its node, or destroying
+// it. node is where that task would run. If no such task is running, the observation is returned as
+// it is.
 func settled(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, node string) (proxmox.Sight, error) {
 	idle := false
 	for {
@@ -71,7 +71,7 @@ func settled(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, node s
 		if err != nil {
 			return proxmox.Sight{}, err
 		}
-		// It may have ended between the two looks: only a second one tells.
+		// The task may have ended between the two reads, so check once more to be sure.
 		if !running && idle {
 			return s, nil
 		}
@@ -82,8 +82,8 @@ func settled(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, node s
 	}
 }
 
-// unsettled reports whether a running task would explain what was seen. A
-// token with rights through a pool may read a clone only when it is done.
+// unsettled reports whether a running task could explain the observation. A token with privileges
+// through a pool can read a clone only once it is done.
 func unsettled(s proxmox.Sight) bool {
 	if s.Ownership().Owned() {
 		return slices.Contains([]string{"clone", "create", "migrate"}, s.Config().Lock())

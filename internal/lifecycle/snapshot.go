@@ -11,18 +11,18 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
-// SnapshotExistsError says that a guest has a snapshot of that name already, which is
-// somebody else's.
+// SnapshotExistsError reports that a guest already has a snapshot with that name, which this call
+// did not create.
 type SnapshotExistsError struct {
 	Guest proxmox.Guest
 	Name  string
 }
 
 func (e *SnapshotExistsError) Error() string {
-	return fmt.Sprintf("%s has a snapshot %q already", e.Guest, e.Name)
+	return fmt.Sprintf("%s already has a snapshot named %q", e.Guest, e.Name)
 }
 
-// Snapshot makes a snapshot of a guest, and returns it as PVE has it.
+// Snapshot creates a snapshot of a guest and returns it as read back from PVE.
 func Snapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r proxmox.SnapshotRequest, progress func(string)) (proxmox.Snapshot, error) {
 	service := c.Guests(guest.GuestKind())
 	_, err := performAt(ctx, c, limiter.Site{Node: guest.Node}, guest, nil, func(own *proxmox.Owned) error {
@@ -40,7 +40,7 @@ func Snapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r pro
 	}
 	made, exists, err := FindSnapshot(ctx, c, own.Config(), r.Name)
 	if err == nil && !exists {
-		err = fmt.Errorf("the snapshot %q of %s is gone again", r.Name, guest)
+		err = fmt.Errorf("the snapshot %q of %s was created, but no longer exists", r.Name, guest)
 	}
 	return made, err
 }
@@ -52,10 +52,10 @@ func orExists(err error, guest proxmox.Guest, name string) error {
 	return &SnapshotExistsError{Guest: guest, Name: name}
 }
 
-// taskPrefix begins the types of tasks about a guest.
+// taskPrefix is the prefix of the task types for each kind of guest.
 var taskPrefix = map[guestconfig.Kind]string{guestconfig.KindVM: "qm", guestconfig.KindContainer: "vz"}
 
-// FindSnapshot finds a snapshot of a guest whose configuration was read.
+// FindSnapshot finds a snapshot by name, of the guest that config belongs to.
 func FindSnapshot(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, name string) (proxmox.Snapshot, bool, error) {
 	all, err := c.Guests(config.Kind).Snapshots(ctx, config.Node, config.VMID)
 	i := slices.IndexFunc(all, func(s proxmox.Snapshot) bool { return s.Name == name })
@@ -65,8 +65,8 @@ func FindSnapshot(ctx context.Context, c *proxmox.Client, config *guestconfig.Co
 	return all[i], true, nil
 }
 
-// SeekSnapshot is [FindSnapshot] where it has to be proven that the snapshot is gone, or
-// not the one that is meant.
+// SeekSnapshot is like [FindSnapshot], but confirms that the snapshot is really gone or is not the
+// expected one.
 func SeekSnapshot(
 	ctx context.Context, c *proxmox.Client, config *guestconfig.Config, name string, isMeant func(proxmox.Snapshot) bool,
 ) (found proxmox.Snapshot, exists bool, err error) {
@@ -85,8 +85,8 @@ func DescribeSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Gues
 	return err
 }
 
-// DeleteSnapshot deletes a snapshot, if it is the one that is meant. It reports false where
-// another one has its name, which is left alone, and succeeds where there is none.
+// DeleteSnapshot deletes a snapshot if isMeant accepts it. It reports false, and deletes nothing,
+// if a different snapshot has the name. It succeeds if there is none.
 func DeleteSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name string, isMeant func(proxmox.Snapshot) bool) (same bool, _ error) {
 	same = true
 	service := c.Guests(guest.GuestKind())
@@ -100,8 +100,8 @@ func DeleteSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest,
 	return same, err
 }
 
-// Rollback brings a guest back to a snapshot, and has it run afterwards if it ran before,
-// for which PVE stops it. A backup or a migration is waited for.
+// Rollback rolls a guest back to a snapshot. PVE stops the guest for that, so it is restarted if it
+// was running. Rollback first waits for any backup or migration.
 func Rollback(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name string, progress func(string)) error {
 	service := c.Guests(guest.GuestKind())
 	status, err := AwaitIdle(ctx, c, guest, progress)
@@ -118,7 +118,7 @@ func Rollback(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name 
 		return err
 	}
 	if _, err = Power(ctx, c, guest, nil, PowerRunning, PowerOptions{Progress: progress}); err != nil {
-		return fmt.Errorf("start it again: %w", err)
+		return fmt.Errorf("restart the guest: %w", err)
 	}
 	return nil
 }

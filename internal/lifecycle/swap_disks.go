@@ -25,15 +25,15 @@ import (
 //
 // Each step finds out from the configuration what is left to do, so that a killed run is resumed.
 
-// Swap is the marker's note of a reinstall in progress.
+// Swap is the record of a reinstall in progress, stored in the marker.
 type Swap struct {
 	// Source identifies what the new disks are created from.
 	Source string
-	// Old are the volumes to delete at the end, if they are unused then.
+	// Old are the volumes to delete at the end, if they are unused by then.
 	Old []string
-	// Stopped is set where the VM was not running before.
+	// Stopped is set if the VM was not running before.
 	Stopped bool
-	// Again is set where it follows an unfinished reinstall that had swapped its disks in.
+	// Again is set if this follows an unfinished reinstall that had already swapped its disks in.
 	Again bool
 }
 
@@ -42,7 +42,7 @@ const (
 	againSuffix = "-again"
 )
 
-// SwapOf reads the note from a VM's marker.
+// SwapOf reads the swap record from a VM's marker.
 func SwapOf(config *guestconfig.Config) (swap Swap, inProgress bool) {
 	marker, _ := config.Marker()
 	note, inProgress := strings.CutPrefix(marker.Source, swapPrefix)
@@ -54,7 +54,7 @@ func SwapOf(config *guestconfig.Config) (swap Swap, inProgress bool) {
 	return Swap{Source: source, Old: codec.SplitAny(old, ","), Stopped: marker.Rests, Again: again}, true
 }
 
-// Word is the note as the marker has it.
+// Word encodes the record as the marker's source.
 func (s Swap) Word() string {
 	source := s.Source
 	if s.Again {
@@ -63,18 +63,18 @@ func (s Swap) Word() string {
 	return swapPrefix + source + ":" + strings.Join(s.Old, ",")
 }
 
-// WasFinished reports whether a guest whose marker says "creating" was finished once, and is
-// being changed or reinstalled.
+// WasFinished reports whether a guest whose marker contains "creating" was already finished once,
+// and is now being changed or reinstalled.
 func WasFinished(marker codec.Marker) bool {
 	return marker.Source == Reopened || strings.HasPrefix(marker.Source, swapPrefix)
 }
 
-// Marker is a VM's marker with the note.
+// Marker returns the VM's marker with this record.
 func (s Swap) Marker(guest proxmox.Guest) codec.Marker {
 	return codec.Marker{UID: guest.UID, VMID: guest.VMID, Creating: true, Source: s.Word(), Rests: s.Stopped}
 }
 
-// Swapped reports whether the VM has its new disks in their slots.
+// Swapped reports whether the VM's new disks are in their final slots.
 func (s Swap) Swapped(config *guestconfig.Config) bool {
 	return s.Source != "" && !slices.ContainsFunc(slices.Collect(maps.Values(config.Disks())), func(disk codec.Disk) bool {
 		return slices.Contains(s.Old, disk.Volume) && !IsStaged(disk.Text())
@@ -86,15 +86,15 @@ func (s *Swap) note(volids ...string) {
 	s.Old = slices.Compact(slices.Sorted(slices.Values(slices.Concat(s.Old, volids))))
 }
 
-// withMarker is a VM's description with another marker.
+// withMarker returns a VM's description with its marker replaced.
 func withMarker(config *guestconfig.Config, marker codec.Marker) (string, error) {
 	return codec.JoinDescription(codec.SplitDescription(config.Description()), marker)
 }
 
-// stagedSerial begins the serial number of a staged disk, and its slot follows.
+// stagedSerial is the prefix of a staged disk's serial number. Its target slot follows.
 const stagedSerial = "reinstall-"
 
-// stagedFor is the slot that a staged disk is meant for, "" of any other drive.
+// stagedFor returns the target slot of a staged disk, or "" for any other drive.
 func stagedFor(value string) string {
 	disk, _ := codec.ParseDisk(value)
 	serial, _ := disk.Get("serial")
@@ -107,10 +107,10 @@ func stagedFor(value string) string {
 // IsStaged reports whether a drive is the new disk of a reinstall, waiting in a spare slot.
 func IsStaged(value string) bool { return stagedFor(value) != "" }
 
-// stagingSlots are the slots that Proxmox VE never hot-plugs, the least used first.
+// stagingSlots are the slots that PVE never hot-plugs, least commonly used first.
 var stagingSlots = []string{"sata5", "sata4", "sata3", "sata2", "sata1", "sata0", "ide3", "ide1", "ide0", "ide2"}
 
-// stagedDisks are the spare slots that hold new disks, by the slot that each is meant for.
+// stagedDisks maps each target slot to the spare slot that contains its new disk.
 func stagedDisks(config *guestconfig.Config) map[string]string {
 	staged := map[string]string{}
 	for _, spare := range stagingSlots {
@@ -121,16 +121,16 @@ func stagedDisks(config *guestconfig.Config) map[string]string {
 	return staged
 }
 
-// SpareSlots are the slots that a new disk can wait in.
+// SpareSlots returns the free slots in which a new disk can be staged.
 func SpareSlots(config *guestconfig.Config) []string {
 	return slices.DeleteFunc(slices.Clone(stagingSlots), func(slot string) bool { return config.Get(slot) != "" || config.Pending[slot] != "" })
 }
 
-// ErrNoSpareSlot says that a VM has too few free slots for its new disks.
+// ErrNoSpareSlot reports that a VM has too few free slots for its new disks.
 var ErrNoSpareSlot = errors.New("each new disk needs a free SATA or IDE slot while it is copied: free one, or add disks to reinstall.keep")
 
-// DiscardStaged removes the disks that an earlier run staged from another source than the given
-// one, and returns the permission if it had nothing to do.
+// DiscardStaged removes the disks that an earlier run staged from a different source. It returns
+// own if there was nothing to remove.
 func DiscardStaged(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, source string) (*proxmox.Owned, error) {
 	stale := func(config *guestconfig.Config) []string {
 		if swap, _ := SwapOf(config); swap.Source == source && source != "" {
@@ -141,7 +141,8 @@ func DiscardStaged(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 	if own != nil && len(stale(own.Config())) == 0 {
 		return own, nil
 	}
-	// A pending disk cannot be deleted. Reverted it is an unused volume, which goes at the end.
+	// A pending disk cannot be deleted. Reverting makes it an unused volume, which is deleted at
+	// the end.
 	_, err := Configure(ctx, c, guest, own, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		pending := slices.DeleteFunc(stale(config), func(spare string) bool { return config.Get(spare) != "" })
 		if len(pending) == 0 {
@@ -160,8 +161,8 @@ func DiscardStaged(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 	return nil, DeleteVolumes(ctx, c, guest, nil, stale)
 }
 
-// StageDisks creates the new disks while the VM keeps running. disks has the property string that
-// creates each, by the slot whose disk it replaces. fresh is the note unless there is one already.
+// StageDisks creates the new disks while the VM keeps running. disks maps each slot to the property
+// string that creates its replacement. fresh is the record to use if the marker has none yet.
 func StageDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, fresh Swap, disks map[string]string) error {
 	var storages []string
 	for _, value := range disks {
@@ -183,7 +184,7 @@ func StageDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own
 	return revertRejected(ctx, c, guest, before, tried, err)
 }
 
-// staging is the change that stages the disks which are neither staged nor swapped yet.
+// staging returns the update that stages the disks that are not yet staged or swapped.
 func staging(config *guestconfig.Config, guest proxmox.Guest, fresh Swap, disks map[string]string) (proxmox.ConfigUpdate, error) {
 	swap, begun := SwapOf(config)
 	if !begun {
@@ -200,7 +201,7 @@ func staging(config *guestconfig.Config, guest proxmox.Guest, fresh Swap, disks 
 		case len(spares) == 0:
 			return proxmox.ConfigUpdate{}, ErrNoSpareSlot
 		}
-		// Neither a backup nor a replication job is to trip over it.
+		// Exclude the staged disk from backups and replication.
 		update.Set[spares[0]], spares = disks[slot]+",backup=0,replicate=0,serial="+stagedSerial+slot, spares[1:]
 		swap.note(old)
 	}
@@ -223,16 +224,16 @@ func checkSwappable(ctx context.Context, c *proxmox.Client, config *guestconfig.
 	}
 	snapshots, err := c.VMs.Snapshots(ctx, config.Node, config.VMID)
 	if err == nil && len(snapshots) > 0 {
-		err = fmt.Errorf("its snapshots refer to the old disks: delete %s first", strings.Join(proxmox.SnapshotNames(snapshots), ", "))
+		err = fmt.Errorf("the VM's snapshots refer to the old disks: delete %s first", strings.Join(proxmox.SnapshotNames(snapshots), ", "))
 	}
 	return err
 }
 
-// HasStaged reports whether new disks wait to be swapped in.
+// HasStaged reports whether new disks are waiting to be swapped in.
 func HasStaged(config *guestconfig.Config) bool { return len(stagedDisks(config)) > 0 }
 
-// SwapDisks moves the staged disks of a stopped VM into their slots, with the options of the disks
-// that they replace, in one call. stopped goes into the note.
+// SwapDisks moves the staged disks of a stopped VM into their slots in one call, keeping the
+// options of the disks that they replace. stopped is stored in the swap record.
 func SwapDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, stopped bool) error {
 	_, err := Configure(ctx, c, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		swap, _ := SwapOf(config)
@@ -240,7 +241,8 @@ func SwapDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, stop
 		for slot, spare := range stagedDisks(config) {
 			old, err := codec.ParseDisk(config.Wanted(slot))
 			if err != nil || !slices.Contains(swap.Old, old.Volume) {
-				return proxmox.ConfigUpdate{}, fmt.Errorf("%s is no longer the disk that the reinstall began with, and is left alone: remove the new disk %s in Proxmox VE, and apply again", slot, spare)
+				return proxmox.ConfigUpdate{}, fmt.Errorf("the disk in %s changed since the reinstall started, so it was not replaced: "+
+					"remove the new disk %s in Proxmox VE and apply again", slot, spare)
 			}
 			for _, name := range []string{"", "file", "size", "format"} {
 				old.Delete(name)
@@ -259,8 +261,8 @@ func SwapDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, stop
 	return err
 }
 
-// FinishSwap deletes the old volumes and the note in one call, as their names are free for other
-// volumes from then on. completion may be nil. It returns the configuration that this leaves.
+// FinishSwap deletes the old volumes and the swap record in one call, because other volumes can
+// reuse their names afterward. completion may be nil. It returns the resulting configuration.
 func FinishSwap(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, completion *proxmox.Completion) (*guestconfig.Config, error) {
 	var tried proxmox.ConfigUpdate
 	before, err := perform(ctx, c, guest, completion.Permission(), func(own *proxmox.Owned) error {
@@ -295,7 +297,7 @@ func StopIfUp(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *
 		}
 		status, err := c.VMs.Status(ctx, own.Node(), own.VMID())
 		if err == nil && status.Lock != "" {
-			// The power state that is listed during a backup is not the VM's own.
+			// The power state reported during a backup may be the backup's doing.
 			own = nil
 			return true, &proxmox.LockedError{Kind: guestconfig.KindVM, VMID: guest.VMID, Node: guest.Node, Lock: status.Lock}
 		}

@@ -8,9 +8,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// MakeTemplate turns a VM of ours into a template, unless it is one. A VM that is made with
-// the flag of a template would not do: of the disks that are copies of images PVE makes no
-// base images then, on which linked clones could stand.
+// MakeTemplate converts a managed VM to a template, unless it already is one. Creating the VM with
+// the template flag is not enough: PVE would not convert imported disks to base images, which
+// linked clones need.
 func MakeTemplate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, progress func(line string)) error {
 	_, err := perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
 		if own.Config().Template() {

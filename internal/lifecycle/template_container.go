@@ -9,9 +9,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// MakeContainerTemplate turns a stopped, managed container into a template, unless it is one.
+// MakeContainerTemplate converts a stopped, managed container to a template, unless it already is
+// one.
 func MakeContainerTemplate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, progress func(line string)) error {
-	// PVE responds before its task has ended, and does not name the task.
+	// PVE responds before the task ends, and does not return the task's ID.
 	await := func() error {
 		tasks, err := c.Tasks.List(ctx, guest.Node, proxmox.TaskFilter{VMID: guest.VMID, TypeFilter: "vztemplate"})
 		if err == nil && len(tasks) > 0 {
@@ -34,14 +35,14 @@ func MakeContainerTemplate(ctx context.Context, c *proxmox.Client, guest proxmox
 	if !asked {
 		return failed
 	}
-	// The task of a lost response, or of a killed run, may have done it in spite of an error.
+	// Despite an error, the task of a lost response or a killed run may have converted it.
 	failed = errors.Join(failed, await())
 	own, err := c.Gate.Own(ctx, guest)
 	switch {
 	case err == nil && own.Config().Template():
 		return nil
 	case err == nil && failed == nil:
-		return errors.New("its task has ended, and it is no template")
+		return errors.New("the conversion task ended, but the container is not a template")
 	}
 	return errors.Join(failed, err)
 }

@@ -14,7 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// VolumeSpec asks for a new volume with a holder of its own.
+// VolumeSpec describes a new volume with its own holder.
 type VolumeSpec struct {
 	Name, Node, Storage string
 	// Format and Pool may be "".
@@ -22,20 +22,20 @@ type VolumeSpec struct {
 	Size         codec.Size
 }
 
-// volumeSlot is where a new holder has its volume.
+// volumeSlot is the slot of the volume in a new holder.
 const volumeSlot = "scsi0"
 
 func volumeHolderName(name string) string { return "volume-" + name }
 
-// CreateVolume creates a volume. An empty one that a killed run left under the same name is used
-// instead, which a warning says.
+// CreateVolume creates a volume. If a killed run left an unused one with the same name, it takes
+// that over instead and returns a warning.
 func CreateVolume(ctx context.Context, c *proxmox.Client, s VolumeSpec) (v HeldVolume, warnings []string, _ error) {
 	v, found, err := takeOverVolume(ctx, c, s)
 	if err == nil && !found {
 		v, warnings, err = createHolder(ctx, c, s)
 	}
 	var unfinished *UnfinishedError
-	if errors.As(err, &unfinished) { // PVE was still creating it when it was looked for.
+	if errors.As(err, &unfinished) { // PVE was still creating it during the first check.
 		c.View.Drop(unfinished.Node)
 		cause := err
 		if v, found, err = takeOverVolume(ctx, c, s); err == nil && !found {
@@ -43,7 +43,8 @@ func CreateVolume(ctx context.Context, c *proxmox.Client, s VolumeSpec) (v HeldV
 		}
 	}
 	if found {
-		warnings = append(warnings, fmt.Sprintf("%s was left by an interrupted apply. No VM had used it, so it was taken over instead of creating another.", v.ID()))
+		warnings = append(warnings, fmt.Sprintf("%s was left by an interrupted apply. No VM had used it, so the provider reused it "+
+			"instead of creating another volume.", v.ID()))
 	}
 	return v, warnings, err
 }
@@ -61,7 +62,8 @@ func createHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec) (HeldVol
 	created, err := CreateVM(ctx, c, VMSpec{
 		Node: s.Node, Pool: s.Pool, Name: volumeHolderName(s.Name), UID: codec.NewUID(),
 		Description: "This VM owns a data volume that another VM uses. Do not start it. Destroying it destroys the data.\n\n" + note.line(),
-		// Started by mistake, it boots from a network that it lacks, not from the data.
+		// Boot only from the network, which it lacks, so that an accidental start does not boot
+		// from the data.
 		Settings: map[string]string{volumeSlot: withProperty(disk, "backup", "0"), "protection": "1", "boot": "n"},
 	})
 	if err != nil {
@@ -79,12 +81,13 @@ func createHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec) (HeldVol
 	return v, created.Warnings, nil
 }
 
-// takeOverAge is how long a finished volume that no VM was given counts as left by a killed run.
-// The provider may be killed after its last call, before Terraform has the volume in its state.
+// takeOverAge is how long a finished volume that was never attached is treated as left by a killed
+// run. The provider may be killed after its last call, before Terraform saves the volume in the
+// state.
 const takeOverAge = 24 * time.Hour
 
-// takeOverVolume looks for the volume that a killed run has created for the same request. The
-// holder gets another uid, so that two states never share it.
+// takeOverVolume finds a volume that a killed run created for the same request. The holder gets a
+// new UID, so that two states never share it.
 func takeOverVolume(ctx context.Context, c *proxmox.Client, s VolumeSpec) (_ HeldVolume, found bool, _ error) {
 	listed, err := c.View.Guests(ctx)
 	if err != nil {
@@ -94,7 +97,7 @@ func takeOverVolume(ctx context.Context, c *proxmox.Client, s VolumeSpec) (_ Hel
 		if guest.Type != string(guestconfig.KindVM) || !c.VMIDRange().Contains(guest.VMID) || c.IDs.IsOurs(guest.VMID) {
 			continue
 		}
-		// What cannot be read here is left to the creation, which looks for unfinished guests.
+		// Skip unreadable guests: the creation checks for unfinished guests itself.
 		if named, err := mayBeNamed(ctx, c, guest, volumeHolderName(s.Name)); err != nil || !named {
 			continue
 		}
@@ -109,8 +112,8 @@ func takeOverVolume(ctx context.Context, c *proxmox.Client, s VolumeSpec) (_ Hel
 	return HeldVolume{}, false, nil
 }
 
-// takeOverHolder takes over a holder whose volume is as requested and unused. An unfinished one
-// with another volume is deleted.
+// takeOverHolder takes over a holder whose volume matches the request and is unused. An unfinished
+// holder whose volume does not match is deleted.
 func takeOverHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec, config *guestconfig.Config) (_ HeldVolume, found bool, _ error) {
 	marker, _ := config.Marker()
 	v, named := FindVolume(config, "", s.Name)
@@ -129,7 +132,7 @@ func takeOverHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec, config
 	uid := codec.NewUID()
 	err := changeVolume(ctx, c, v, func(config *guestconfig.Config, now HeldVolume) (proxmox.ConfigUpdate, error) {
 		if now.user != volumeNew {
-			return proxmox.ConfigUpdate{}, fmt.Errorf("another run has attached %s meanwhile: apply again", now.ID())
+			return proxmox.ConfigUpdate{}, fmt.Errorf("another run attached %s in the meantime: apply again", now.ID())
 		}
 		update, err := noteUpdate(config, uid, now.Slot, now.line())
 		update.Set["protection"] = "1"
@@ -142,8 +145,8 @@ func takeOverHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec, config
 	return v, err == nil, err
 }
 
-// GrowVolume grows a volume through the managed VM that has it attached, so that a running one
-// sees the new size, or else through its holder.
+// GrowVolume grows a volume through the managed VM that has it attached, so that a running VM sees
+// the new size. If there is none, it uses the holder.
 func GrowVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, size codec.Size) error {
 	user, err := ResizingUser(ctx, c, v)
 	switch {
@@ -157,7 +160,7 @@ func GrowVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, size codec
 	if err != nil {
 		return err
 	}
-	// PVE updates size= in the guest that it resized through. Writing the line updates it here.
+	// PVE updates size= only in the guest used for the resize, so update it in the holder.
 	return changeVolume(ctx, c, v, func(config *guestconfig.Config, now HeldVolume) (proxmox.ConfigUpdate, error) {
 		if now.Disk.Size != nil && now.Disk.Size.Satisfies(size) {
 			return proxmox.ConfigUpdate{}, nil
@@ -166,8 +169,8 @@ func GrowVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, size codec
 	})
 }
 
-// ResizingUser is the VM that a volume is resized through, nil for its holder. It fails where
-// another running guest has the volume open: resizing the image behind it can corrupt it.
+// ResizingUser returns the VM through which to resize a volume, or nil for its holder. It fails if
+// another running guest has the volume open, because resizing an open image can corrupt it.
 func ResizingUser(ctx context.Context, c *proxmox.Client, v HeldVolume) (*VolumeUser, error) {
 	users, err := VolumeUsers(ctx, c, v)
 	if err != nil {
@@ -184,7 +187,7 @@ func ResizingUser(ctx context.Context, c *proxmox.Client, v HeldVolume) (*Volume
 			return nil, err
 		}
 		if status.Running() {
-			return nil, fmt.Errorf("%w, which runs and cannot resize it here: stop it first", &VolumeInUseError{Volume: v.ID(), Users: []VolumeUser{user}})
+			return nil, fmt.Errorf("%w, which is running and cannot be used to resize the volume: stop that guest first", &VolumeInUseError{Volume: v.ID(), Users: []VolumeUser{user}})
 		}
 	}
 	return through, nil
@@ -193,7 +196,7 @@ func ResizingUser(ctx context.Context, c *proxmox.Client, v HeldVolume) (*Volume
 func growAttached(ctx context.Context, c *proxmox.Client, v HeldVolume, user VolumeUser, size codec.Size) error {
 	_, err := perform(ctx, c, user.Guest, nil, func(own *proxmox.Owned) error {
 		slots := guestconfig.SlotsOf(own.Config().Current, v.ID())
-		if len(slots) == 0 { // It is only pending there.
+		if len(slots) == 0 { // The attachment is only pending.
 			_, err := Grow(ctx, c, v.Holder, nil, v.Slot, size, nil)
 			return err
 		}
@@ -214,8 +217,8 @@ func growAttached(ctx context.Context, c *proxmox.Client, v HeldVolume, user Vol
 	return err
 }
 
-// DeleteVolume deletes a volume that no guest names, and its holder unless that has other disks.
-// After a failure the holder is protected again.
+// DeleteVolume deletes a volume that no guest references, and its holder unless that has other
+// disks. After a failure, the holder's protection is restored.
 func DeleteVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) error {
 	users, err := VolumeUsers(ctx, c, v)
 	if err != nil {
@@ -238,7 +241,7 @@ func DeleteVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) error {
 	}
 	err = DeleteVolumes(ctx, c, v.Holder, nil, func(config *guestconfig.Config) []string { return guestconfig.SlotsOf(config.Current, v.ID()) })
 	_, again := Configure(ctx, c, v.Holder, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
-		// The last line stays: without one the holder would pass for a VM.
+		// Keep the last line: without any, the holder would look like an ordinary VM.
 		if config.Get(v.Slot) != "" || len(volumeLines(config.Description())) == 1 {
 			return proxmox.ConfigUpdate{Set: map[string]string{"protection": "1"}}, nil
 		}
@@ -249,13 +252,13 @@ func DeleteVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) error {
 	return errors.Join(err, again)
 }
 
-// onlyHolds fails where a holder owns data beside a volume.
+// onlyHolds returns an error if a holder owns any volume other than v.
 func onlyHolds(config *guestconfig.Config, v HeldVolume) error {
 	disks := config.Disks()
 	maps.Copy(disks, config.Unused())
 	for slot, disk := range disks {
 		if disk.Volume != v.ID() && !codec.IsForeign(disk.Volume, config.VMID) {
-			return fmt.Errorf("it also holds %s in %s", disk.Volume, slot)
+			return fmt.Errorf("the holder VM also owns %s in %s", disk.Volume, slot)
 		}
 	}
 	return nil

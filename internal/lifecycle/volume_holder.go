@@ -13,46 +13,46 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// PVE deletes a volume with the guest whose VMID is in its name. A volume that is to outlive
-// the VMs that use it therefore belongs to a holder: a marked, protected VM that never starts.
-// The holder's notes have a line for each such volume:
+// PVE deletes a volume with the guest whose VMID is in its name. A volume that must outlive the VMs
+// that use it therefore belongs to a holder: a marked, protected VM that never starts. The holder's
+// notes have a line for each such volume:
 //
 //	terraform-proxmox-volume=<slot>/<name>[/new|/<vmid>]
 //
-// "new" marks a volume that no VM was given yet; a VMID is the VM that was given it last.
+// "new" marks a volume that was never attached; a VMID is the VM that attached it last.
 const (
 	volumeKey = "terraform-proxmox-volume="
 	volumeNew = "new"
 )
 
-// HeldVolume is a volume of a holder.
+// HeldVolume is a volume owned by a holder.
 type HeldVolume struct {
 	Holder proxmox.Guest
 	Slot   string
 	Disk   codec.Disk
-	// Name is "" where the holder's notes have no line for the slot.
+	// Name is "" if the holder's notes have no line for the slot.
 	Name string
-	// Secured is set where the holder is as [SecureVolume] leaves it.
+	// Secured is set if the holder is configured as [SecureVolume] leaves it.
 	Secured bool
 
 	// user is the last field of the volume's line.
 	user string
 }
 
-// ID is the volume's id.
+// ID returns the volume ID.
 func (v HeldVolume) ID() string { return v.Disk.Volume }
 
 func (v HeldVolume) line() string {
 	return strings.TrimSuffix(volumeKey+v.Slot+"/"+v.Name+"/"+v.user, "/")
 }
 
-// HoldsVolumes reports whether a guest is a holder of volumes, and so no VM of its own.
+// HoldsVolumes reports whether a guest is a volume holder rather than an ordinary VM.
 func HoldsVolumes(config *guestconfig.Config) bool {
 	_, marked := config.Marker()
 	return marked && config.Kind == guestconfig.KindVM && len(volumeLines(config.Description())) > 0
 }
 
-// volumeLines are the names and users in a holder's notes, by slot.
+// volumeLines parses the names and users in a holder's notes, by slot.
 func volumeLines(description string) map[string]HeldVolume {
 	noted := map[string]HeldVolume{}
 	for line := range codec.DescriptionLines(description) {
@@ -65,7 +65,8 @@ func volumeLines(description string) map[string]HeldVolume {
 	return noted
 }
 
-// OwnDisks are the disks whose volumes a VM owns, by slot, whether its notes name them or not.
+// OwnDisks returns the disks whose volumes a VM owns, sorted by slot, whether or not its notes list
+// them.
 func OwnDisks(config *guestconfig.Config) []HeldVolume {
 	marker, marked := config.Marker()
 	holder := proxmox.Guest{
@@ -86,8 +87,8 @@ func OwnDisks(config *guestconfig.Config) []HeldVolume {
 	return volumes
 }
 
-// FindVolume finds a holder's volume by its id, or else by its name: a move to another storage
-// gives it another id. name may be "".
+// FindVolume finds a holder's volume by ID, or else by name, because a move to another storage
+// changes the ID. name may be "".
 func FindVolume(config *guestconfig.Config, volid, name string) (HeldVolume, bool) {
 	volumes := OwnDisks(config)
 	i := slices.IndexFunc(volumes, func(v HeldVolume) bool { return v.ID() == volid })
@@ -100,12 +101,12 @@ func FindVolume(config *guestconfig.Config, volid, name string) (HeldVolume, boo
 	return volumes[i], true
 }
 
-// LookUpVolume finds a volume and its holder by the volume's id. It fails unless that is a
-// managed holder.
+// LookUpVolume finds a volume and its holder by volume ID. It fails unless the owner is a managed
+// holder.
 func LookUpVolume(ctx context.Context, c *proxmox.Client, volid string) (HeldVolume, error) {
 	owner := proxmox.Guest{Kind: guestconfig.KindVM, VMID: codec.VolumeOwner(volid)}
 	if owner.VMID == 0 {
-		return HeldVolume{}, fmt.Errorf("%s is not the id of a VM's volume", volid)
+		return HeldVolume{}, fmt.Errorf("%s is not the ID of a VM volume", volid)
 	}
 	if err := c.Gate.CheckRange(owner); err != nil {
 		return HeldVolume{}, fmt.Errorf("%s belongs to an unmanaged guest: %w", volid, err)
@@ -119,12 +120,13 @@ func LookUpVolume(ctx context.Context, c *proxmox.Client, volid string) (HeldVol
 	}
 	v, found := FindVolume(s.Config(), volid, "")
 	if !found || v.Name == "" || !HoldsVolumes(s.Config()) {
-		return HeldVolume{}, fmt.Errorf("%s is no proxmox_volume: VM %d does not hold it as one. Import it as a proxmox_volume first", volid, owner.VMID)
+		return HeldVolume{}, fmt.Errorf("%s is not a proxmox_volume: VM %d is not a holder for it. Import it as a proxmox_volume first", volid, owner.VMID)
 	}
 	return v, nil
 }
 
-// withLine is a holder's notes, without their marker, with another line for a slot; "" removes it.
+// withLine returns a holder's notes without the marker and with the slot's line replaced. An empty
+// line removes it.
 func withLine(description, slot, line string) string {
 	var lines []string
 	for each := range strings.Lines(codec.SplitDescription(description)) {
@@ -135,8 +137,8 @@ func withLine(description, slot, line string) string {
 	return strings.TrimSpace(strings.Join(append(lines, line), "\n"))
 }
 
-// noteUpdate is the change that gives a holder another line for a slot, and a finished marker
-// with this uid.
+// noteUpdate returns the update that replaces a slot's line in a holder's notes and writes a
+// finished marker with uid.
 func noteUpdate(config *guestconfig.Config, uid, slot, line string) (proxmox.ConfigUpdate, error) {
 	update := proxmox.ConfigUpdate{Set: map[string]string{}}
 	description, err := codec.JoinDescription(withLine(config.Description(), slot, line), codec.Marker{UID: uid, VMID: config.VMID})
@@ -146,27 +148,28 @@ func noteUpdate(config *guestconfig.Config, uid, slot, line string) (proxmox.Con
 	return update, err
 }
 
-// changeVolume changes a holder as build says, which is given the volume as the gate read it.
+// changeVolume applies the update from build to a holder. build receives the volume as the gate
+// read it.
 func changeVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, build func(*guestconfig.Config, HeldVolume) (proxmox.ConfigUpdate, error)) error {
 	_, err := Configure(ctx, c, v.Holder, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		now, found := FindVolume(config, v.ID(), "")
 		if !found {
-			return proxmox.ConfigUpdate{}, fmt.Errorf("%s does not hold %s any more", v.Holder, v.ID())
+			return proxmox.ConfigUpdate{}, fmt.Errorf("%s no longer holds %s", v.Holder, v.ID())
 		}
 		return build(config, now)
 	})
 	return err
 }
 
-// withProperty is a disk's line with a property set.
+// withProperty returns a disk's property string with one property set.
 func withProperty(line, name, value string) string {
 	kept := slices.DeleteFunc(strings.Split(line, ","), func(each string) bool { return strings.HasPrefix(each, name+"=") })
 	return strings.Join(append(kept, name+"="+value), ",")
 }
 
-// SecureVolume names a volume in its holder's notes, protects the holder, keeps it from starting
-// with its node, and leaves the volume out of the holder's backups: the VM that uses it backs it
-// up.
+// SecureVolume records a volume's name in its holder's notes, protects the holder, turns off its
+// start at boot, and excludes the volume from the holder's backups, because the VM that uses it
+// backs it up.
 func SecureVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, name string) error {
 	return changeVolume(ctx, c, v, func(config *guestconfig.Config, now HeldVolume) (proxmox.ConfigUpdate, error) {
 		if now.Secured && now.Name == name {
@@ -189,9 +192,9 @@ func SecureVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, name str
 	})
 }
 
-// AdoptVolume marks an unmanaged VM as the holder of one of its volumes, in one write. v.Holder
-// has the uid to give it. It returns the uid that the holder has: that of another volume's
-// adoption, if one came first.
+// AdoptVolume marks an unmanaged VM as the holder of one of its volumes, in one write. v.Holder has
+// the UID to assign. It returns the holder's actual UID, which differs if another of its volumes
+// was adopted first.
 func AdoptVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) (uid string, _ error) {
 	s, err := c.Gate.Look(ctx, v.Holder)
 	if err != nil {
@@ -204,8 +207,8 @@ func AdoptVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) (uid stri
 	return v.Holder.UID, c.MarkNoting(ctx, v.Holder, func(description string) string { return withLine(description, v.Slot, v.line()) })
 }
 
-// NoteVolumeUser records in the holder's notes that a VM has attached a volume. Of two VMs that
-// do so at once, the second gets a [*VolumeInUseError], before it starts.
+// NoteVolumeUser records in the holder's notes that a VM has attached a volume. If two VMs do so
+// concurrently, the second gets a [*VolumeInUseError] before it starts.
 func NoteVolumeUser(ctx context.Context, c *proxmox.Client, volid string, vmid int) error {
 	v, err := LookUpVolume(ctx, c, volid)
 	if err != nil {

@@ -15,12 +15,12 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// VolumeUser is a guest other than its holder that names a volume.
+// VolumeUser is a guest, other than the holder, that references a volume.
 type VolumeUser struct {
-	// Guest has a uid where it is managed.
+	// Guest has a UID if it is managed.
 	Guest proxmox.Guest
 	Name  string
-	// Slot has the volume; it is "" where only Snapshots do.
+	// Slot contains the volume. It is "" if only Snapshots reference it.
 	Slot      string
 	Snapshots []string
 }
@@ -33,7 +33,7 @@ func (u VolumeUser) String() string {
 	return fmt.Sprintf("%s (%s)", proxmox.NameGuest(u.Guest.GuestKind(), u.Guest.VMID, u.Name, u.Guest.Node), where)
 }
 
-// VolumeInUseError says that guests name a volume that is to be attached or deleted.
+// VolumeInUseError reports that a volume cannot be attached or deleted because guests reference it.
 type VolumeInUseError struct {
 	Volume string
 	Users  []VolumeUser
@@ -47,8 +47,8 @@ func (e *VolumeInUseError) Error() string {
 	return fmt.Sprintf("%s is in use by %s", e.Volume, strings.Join(names, ", "))
 }
 
-// AttachedVMs lists the VMs that have a volume in a drive, in force or pending. Where a node does
-// not respond, the error is a [*proxmox.UnaskedError], beside those that were found.
+// AttachedVMs lists the VMs that have a volume in a current or pending drive. If a node does not
+// respond, it returns the VMs found so far and a [*proxmox.UnaskedError].
 func AttachedVMs(ctx context.Context, c *proxmox.Client, v HeldVolume) ([]VolumeUser, error) {
 	shared, err := c.View.IsShared(ctx, v.Holder.Node, v.Disk.Storage())
 	if err != nil {
@@ -64,7 +64,7 @@ func AttachedVMs(ctx context.Context, c *proxmox.Client, v HeldVolume) ([]Volume
 	return users, err
 }
 
-// userOf treats a marked guest outside the range as unmanaged.
+// userOf builds a VolumeUser, treating a marked guest outside the range as unmanaged.
 func userOf(c *proxmox.Client, guest proxmox.Guest, name, slot string) VolumeUser {
 	if !c.VMIDRange().Contains(guest.VMID) {
 		guest.UID = ""
@@ -72,8 +72,8 @@ func userOf(c *proxmox.Client, guest proxmox.Guest, name, slot string) VolumeUse
 	return VolumeUser{Guest: guest, Name: name, Slot: slot}
 }
 
-// VolumeUsers is [AttachedVMs] with the containers that mount the volume and the guests whose
-// snapshots name it. It fails where any guest cannot be asked.
+// VolumeUsers extends [AttachedVMs] with the containers that mount the volume and the guests whose
+// snapshots reference it. It fails if a guest cannot be reached.
 func VolumeUsers(ctx context.Context, c *proxmox.Client, v HeldVolume) ([]VolumeUser, error) {
 	users, err := AttachedVMs(ctx, c, v)
 	if err != nil {
@@ -101,7 +101,7 @@ func VolumeUsers(ctx context.Context, c *proxmox.Client, v HeldVolume) ([]Volume
 			if err == nil || apierrors.IsNotFound(err) || apierrors.IsPermission(err) {
 				return nil
 			}
-			return fmt.Errorf("%s may use %s: %w", proxmox.NameGuest(guestconfig.Kind(guest.Type), guest.VMID, guest.Name, guest.Node), v.ID(), err)
+			return fmt.Errorf("cannot check whether %s uses %s: %w", proxmox.NameGuest(guestconfig.Kind(guest.Type), guest.VMID, guest.Name, guest.Node), v.ID(), err)
 		})
 	}
 	err = all.Wait()
@@ -124,15 +124,15 @@ func otherUse(ctx context.Context, c *proxmox.Client, guest proxmox.Resource, vo
 			}
 		}
 	}
-	// A guest without a parent may have snapshots too, on a branch that it was rolled back from.
+	// Even a guest without a parent may have snapshots, on a branch that it was rolled back from.
 	snapshots, err := c.Guests(kind).SnapshotsByVolume(ctx, guest.Node, guest.VMID)
 	user.Snapshots = snapshots[volid]
 	return user, err
 }
 
-// CheckVolumeFree returns a [*VolumeInUseError] unless a VM may attach a volume; vmid is 0 for one
-// that does not exist yet. Of the VMs on a node that does not respond, only the one that attached
-// the volume last counts: the others would block every attachment while any node is down.
+// CheckVolumeFree returns a [*VolumeInUseError] unless a VM may attach the volume. vmid is 0 for a
+// VM that does not exist yet. On a node that does not respond, only the VM that attached the volume
+// last counts; otherwise any node being down would block every attachment.
 func CheckVolumeFree(ctx context.Context, c *proxmox.Client, v HeldVolume, vmid int) error {
 	users, err := AttachedVMs(ctx, c, v)
 	if proxmox.IsUnasked(err) {
@@ -145,8 +145,8 @@ func CheckVolumeFree(ctx context.Context, c *proxmox.Client, v HeldVolume, vmid 
 	if err != nil {
 		return err
 	}
-	if holder.Running() && holder.Lock == "" { // A backup starts a stopped VM, paused.
-		users = append(users, VolumeUser{Guest: proxmox.Guest{VMID: v.Holder.VMID, Node: v.Holder.Node}, Name: holder.Name, Slot: "its holder, which must not run"})
+	if holder.Running() && holder.Lock == "" { // A backup starts a stopped VM in the paused state.
+		users = append(users, VolumeUser{Guest: proxmox.Guest{VMID: v.Holder.VMID, Node: v.Holder.Node}, Name: holder.Name, Slot: "the volume's holder, which must stay stopped"})
 	}
 	if users = slices.DeleteFunc(users, func(u VolumeUser) bool { return u.Guest.VMID == vmid }); len(users) > 0 {
 		return &VolumeInUseError{Volume: v.ID(), Users: users}
@@ -154,8 +154,8 @@ func CheckVolumeFree(ctx context.Context, c *proxmox.Client, v HeldVolume, vmid 
 	return nil
 }
 
-// checkNotedUser fails where the VM that attached a volume last is not vmid, and has it still or
-// cannot be asked.
+// checkNotedUser returns an error if another VM attached the volume last and either still has it or
+// cannot be read.
 func checkNotedUser(ctx context.Context, c *proxmox.Client, v HeldVolume, vmid int) error {
 	last, _ := strconv.Atoi(v.user)
 	if last == 0 || last == vmid {
@@ -163,7 +163,7 @@ func checkNotedUser(ctx context.Context, c *proxmox.Client, v HeldVolume, vmid i
 	}
 	config, err := c.ConfigElsewhere(ctx, proxmox.Resource{Type: string(guestconfig.KindVM), VMID: last})
 	if err != nil {
-		return fmt.Errorf("VM %d may still use %s: %w", last, v.ID(), err)
+		return fmt.Errorf("cannot check whether VM %d still uses %s: %w", last, v.ID(), err)
 	}
 	if config == nil || config.SlotOf(v.ID()) == "" {
 		return nil
