@@ -8,21 +8,20 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// Calls read and change the objects of a kind that PVE keeps unlike others. They answer for
-// lost answers themselves.
+// Calls replace the standard requests for a kind whose API differs from the usual list and item.
+// They must handle lost responses themselves.
 type Calls struct {
-	// Always is set where the object is always there, and only what it is like changes.
+	// Always is set if the object always exists, and only its settings change.
 	Always bool
-	// Read lists the objects of the names, with the keys that name them: all there are
-	// without names, and perhaps more than that one with them. A refresh may take what was
-	// read for others.
+	// Read lists objects, each with its identifying keys. With nil names it returns all; otherwise
+	// at least the named one. With refresh set it may use responses cached in this run.
 	Read func(ctx context.Context, client *proxmox.Client, names map[string]string, refresh bool) ([]proxmox.Object, error)
-	// Write makes what was not found, or changes it. There may be no parameters, where a
-	// change is one of the provider's own settings.
+	// Write creates the object if found is nil, and updates it otherwise. The parameters are empty
+	// if only attributes that PVE does not store have changed.
 	Write func(ctx context.Context, client *proxmox.Client, plan settings.Document, found proxmox.Object, params url.Values) error
-	// Delete ends the object.
+	// Delete deletes the object.
 	Delete func(ctx context.Context, client *proxmox.Client, state settings.Document) error
 }
 
-// IsAlways reports whether such an object is always there: it is neither made nor imported.
+// IsAlways reports whether the object always exists, so that it is neither created nor imported.
 func (k *Kind) IsAlways() bool { return k.Sections != nil || k.Calls != nil && k.Calls.Always }

@@ -16,11 +16,11 @@ import (
 
 var _ datasource.DataSourceWithConfigure = (*DataSource)(nil)
 
-// DataSource lists all objects of a kind, whoever made them.
+// DataSource lists all objects of a kind, including unmanaged ones.
 type DataSource struct {
 	tfbase.DataSourceBase
 	kind *Kind
-	// table are the settings that PVE has.
+	// table has the settings that PVE stores.
 	table *settings.Group
 }
 

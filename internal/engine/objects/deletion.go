@@ -14,41 +14,41 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// Deletion is what is checked before an object is deleted, whether it is destroyed or
-// replaced. Each function may be nil, and finds the object in the State of its change.
+// Deletion has the checks that run before an object is destroyed or replaced. Each function may be
+// nil. The object is in the State of the change.
 type Deletion struct {
-	// Refuse adds an error where the object must not be deleted. It runs in the plan, and again
-	// right before the call, where there is no Plan.
+	// Refuse adds an error if the object must not be deleted. It runs in the plan, and again right
+	// before the request, without a Plan.
 	Refuse func(context.Context, *Change)
-	// AllowedBy names a local flag that turns Refuse off: as planned for a replacement, as in
-	// the state otherwise. "" is none.
+	// AllowedBy optionally names a boolean attribute that turns Refuse off. A replacement uses its
+	// planned value, a destroy the one in the state.
 	AllowedBy string
-	// Warn adds warnings of what goes with the object. It runs in the plan.
+	// Warn warns in the plan of what is deleted along with the object.
 	Warn func(context.Context, *Change)
-	// UsedBy names what keeps PVE from deleting the object, such as "VNet web". The plan of a
-	// replacement and the error of a failed deletion list these, with the way out.
+	// UsedBy names the objects that keep PVE from deleting this one, such as "VNet web". The plan
+	// of a replacement and the error of a failed deletion list them, with the remedy.
 	UsedBy func(context.Context, *Change) ([]string, error)
-	// Breaks says in a sentence what happens to the users where PVE deletes the object all the
-	// same; "" where it refuses.
+	// Breaks is a sentence on what happens to those objects if PVE deletes this one anyway. It is
+	// empty if PVE rejects the deletion.
 	Breaks string
-	// Remedy is the way out where create_before_destroy is none.
+	// Remedy replaces the advice to set create_before_destroy where that does not help.
 	Remedy string
 }
 
-// privateAllowed is set in the plan of a replacement that [Deletion.AllowedBy] allows. The
-// deletion is given the old state, which may not say so.
+// privateAllowed is set in the plan of a replacement that [Deletion.AllowedBy] allows. Delete
+// receives the old state, in which the attribute may still be false.
 const privateAllowed = "deletion_allowed"
 
 // checks reports whether there is anything to check.
 func (d *Deletion) checks() bool { return d.Refuse != nil || d.Warn != nil || d.UsedBy != nil }
 
-// allows reports whether a document turns [Deletion.Refuse] off.
+// allows reports whether the object's attributes turn [Deletion.Refuse] off.
 func (d *Deletion) allows(object settings.Document) bool {
 	return settings.IsTrue(object.Values[d.AllowedBy])
 }
 
-// Current is the object of the State as PVE has it, with the keys that no setting reads; nil
-// where it is gone.
+// Current returns the object of the State as PVE has it, including keys that no setting reads. It
+// returns nil if the object no longer exists.
 func (c *Change) Current(ctx context.Context) (proxmox.Object, error) {
 	if c.found != nil {
 		return c.found, nil
@@ -66,7 +66,7 @@ func (k *Kind) checkDeletion(ctx context.Context, c *Change) {
 	if k.Deletion.Warn != nil {
 		k.Deletion.Warn(ctx, c)
 	}
-	// What uses an object that is destroyed is usually destroyed before it, in the same run.
+	// In a destroy, the objects that use this one are usually destroyed first, in the same run.
 	if k.Deletion.UsedBy == nil || !c.Plan.Exists() {
 		return
 	}
@@ -88,7 +88,8 @@ func (k *Kind) checkDeletion(ctx context.Context, c *Change) {
 
 const createFirst = "Unless it is set already, add this to the resource, so that its users move to the new one first:\n  lifecycle { create_before_destroy = true }"
 
-// mayDelete checks right before the call that the object may be deleted, and adds the error.
+// mayDelete checks right before the request that the object may be deleted, and adds an error if
+// not.
 func (k *Kind) mayDelete(ctx context.Context, client *proxmox.Client, state settings.Document, found proxmox.Object, diags *diag.Diagnostics) bool {
 	if k.Deletion.Refuse != nil && !k.Deletion.allows(state) {
 		k.Deletion.Refuse(ctx, &Change{Client: client, State: state, Diags: diags, Deletes: true, kind: k, found: found})
@@ -96,7 +97,7 @@ func (k *Kind) mayDelete(ctx context.Context, client *proxmox.Client, state sett
 	return !diags.HasError()
 }
 
-// addDeleteError explains a deletion that PVE has refused, by the object's users where it has any.
+// addDeleteError reports a deletion that PVE rejected, and names the objects that use this one.
 func (k *Kind) addDeleteError(ctx context.Context, client *proxmox.Client, state settings.Document, refusal error, diags *diag.Diagnostics) {
 	action := "delete " + k.called(state)
 	if refusal != nil && k.Deletion.UsedBy != nil && k.Deletion.Breaks == "" && !apierrors.IsPermission(refusal) && !apierrors.IsLostAnswer(refusal) {
@@ -111,10 +112,10 @@ func (k *Kind) addDeleteError(ctx context.Context, client *proxmox.Client, state
 	explain.AddError(diags, action, refusal)
 }
 
-// mostListed is how many names a message lists.
+// mostListed is the maximum number of names in a message.
 const mostListed = 20
 
-// Listed joins names for a message, and counts those that would make it too long.
+// Listed joins names for a message, and abbreviates a long list with a count.
 func Listed(names []string) string {
 	if len(names) > mostListed {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:mostListed], ", "), len(names)-mostListed)

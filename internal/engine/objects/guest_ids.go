@@ -9,7 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
-// GuestsIn finds the ids of guests in sets of numbers.
+// GuestsIn returns a function that collects the sorted VMIDs in the named set attributes.
 func GuestsIn(names ...string) func(settings.Document) []int {
 	return func(d settings.Document) []int {
 		var vmids []int
@@ -26,7 +26,7 @@ func GuestsIn(names ...string) func(settings.Document) []int {
 	}
 }
 
-// GuestID parses a VMID. It returns none for any other text.
+// GuestID parses a VMID. It returns nil for any other text.
 func GuestID(text string) []int {
 	vmid, err := strconv.Atoi(text)
 	if err != nil {

@@ -14,10 +14,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// The cost of a run has to grow in step with its objects. So no list is read or searched once
-// for each of them: a refresh uses an index of the shared list, and a change reads its object alone.
+// The cost of a run must be linear in its objects, so no list is read or searched once per object.
+// A refresh uses an index of the shared list, and a change reads only its own object.
 
-// indexKey joins the values of an object that name it.
+// indexKey joins the values of an object's identifying keys.
 func indexKey(object map[string]string, keys []string) string {
 	var key strings.Builder
 	for _, name := range keys {
@@ -26,7 +26,7 @@ func indexKey(object map[string]string, keys []string) string {
 	return key.String()
 }
 
-// index has the objects of a listing by the values of some keys.
+// index returns the objects of a listing, keyed by the values of the given keys.
 func (k *Kind) index(listing *proxmox.Listing, keys []string) map[string]proxmox.Object {
 	return proxmox.Derive(listing, k.Name+" by "+strings.Join(keys, ","), func(entries []proxmox.Object) map[string]proxmox.Object {
 		index := make(map[string]proxmox.Object, len(entries))
@@ -39,7 +39,7 @@ func (k *Kind) index(listing *proxmox.Listing, keys []string) map[string]proxmox
 	})
 }
 
-// inList finds an object in its list: for a refresh in the one that all share.
+// inList finds an object in its list. A refresh uses the list cached for the run.
 func (k *Kind) inList(ctx context.Context, client *proxmox.Client, names map[string]string, refresh bool) (found proxmox.Object, there bool, err error) {
 	if !refresh {
 		all, err := client.Objects.Read(ctx, k.List, names, k.Query)
@@ -55,15 +55,16 @@ func (k *Kind) inList(ctx context.Context, client *proxmox.Client, names map[str
 	return found, there, nil
 }
 
-// knownFacts are the facts of a kind as this run has read and changed them. PVE has no call
-// that reads one. They only ever let a change go ahead, which is safe since stating and denying
-// a fact are idempotent; whatever would stop a change is read again.
+// knownFacts caches the entries of a PutOnly kind as this run has read and changed them, because
+// PVE has no request that reads a single one. The cache only ever lets a change proceed, which is
+// safe because adding and removing an entry are idempotent. Anything that would stop a change is
+// read again.
 type knownFacts struct {
 	mu    sync.Mutex
 	byKey map[string]proxmox.Object
 }
 
-// withFacts calls a function with the known facts, and the key of the one that a document names.
+// withFacts calls use with the cached entries, locked, and the key of the document's entry.
 func (k *Kind) withFacts(ctx context.Context, client *proxmox.Client, d settings.Document, use func(facts map[string]proxmox.Object, key string)) error {
 	names := k.names(d)
 	keys := slices.Sorted(maps.Keys(names))
@@ -83,7 +84,7 @@ func (k *Kind) withFacts(ctx context.Context, client *proxmox.Client, d settings
 	return nil
 }
 
-// noteFact records that this run is about to state or to deny a fact.
+// noteFact records in the cache that this run adds or removes an entry.
 func (k *Kind) noteFact(ctx context.Context, client *proxmox.Client, d settings.Document, holds bool) error {
 	return k.withFacts(ctx, client, d, func(facts map[string]proxmox.Object, key string) {
 		if delete(facts, key); holds {
@@ -97,10 +98,11 @@ func (k *Kind) knownFact(ctx context.Context, client *proxmox.Client, d settings
 	return found, err
 }
 
-// isTaken reports whether the object that a document would create exists. A plan may use the shared lists.
+// isTaken reports whether the object that a document would create already exists. A plan may use
+// cached lists.
 func (k *Kind) isTaken(ctx context.Context, client *proxmox.Client, d settings.Document, planning bool) (bool, error) {
 	if k.PutOnly && k.Guests != nil && lifecycle.IsACLRestored(client, k.Guests(d)...) {
-		return false, nil // This run has put it back itself.
+		return false, nil // This run restored the entry itself.
 	}
 	if k.PutOnly {
 		if known, err := k.knownFact(ctx, client, d); known == nil {
@@ -111,7 +113,8 @@ func (k *Kind) isTaken(ctx context.Context, client *proxmox.Client, d settings.D
 	return there, err
 }
 
-// findToDelete reads an object right before its deletion. That it is gone needs a node with quorum.
+// findToDelete reads an object right before its deletion. Only a node with quorum can report it as
+// gone.
 func (k *Kind) findToDelete(ctx context.Context, client *proxmox.Client, state settings.Document) (found proxmox.Object, there bool, err error) {
 	if k.PutOnly {
 		var unread diag.Diagnostics
@@ -123,7 +126,8 @@ func (k *Kind) findToDelete(ctx context.Context, client *proxmox.Client, state s
 }
 
 // mayChange checks the token's privileges. An apply plans each resource again after every change,
-// and PVE's answer grows with the ACL. So a check that does not depend on the object passes once a run.
+// and PVE's response grows with the ACL. A check that does not depend on the object therefore runs
+// only until it has passed once.
 func (k *Kind) mayChange(ctx context.Context, c *Change, object settings.Document) bool {
 	use := k.use(object)
 	if !k.PutOnly && k.Lookup != ItemOnChange || k.Scopes != nil {

@@ -1,6 +1,7 @@
-// Package objects is the table of cluster and node objects: pools, users, rules, storages …
-// PVE keeps them in lists that are all alike. A row says where one is and what it has;
-// schema, plan, create, read, update, delete, import and list resource follow.
+// Package objects implements the resources for cluster and node objects, such as pools, users, HA
+// rules and storages. PVE keeps them in lists with a uniform API. A [Kind] gives the API paths and
+// attributes of one type; schema, plan, create, read, update, delete, import and list resource are
+// derived from it.
 package objects
 
 import (
@@ -123,32 +124,33 @@ type Kind struct {
 	KeepResponse func(object settings.Document, response proxmox.Object) error
 }
 
-// Versions are major versions of PVE; 0 is no limit.
+// Versions is a range of major versions of PVE; 0 means no limit.
 type Versions struct {
 	Since, Until int
 	// Instead is a sentence on what to use with other versions.
 	Instead string
 }
 
-// Lookup says which path an object is read from.
+// Lookup selects the path that an object is read from.
 type Lookup int
 
 const (
-	// InList reads the list, and the item only of an object that the list lacks.
+	// InList reads the list, and the item only if the list lacks the object.
 	InList Lookup = iota
-	// ItemOnChange reads the list in a refresh only: it may be long, or lack the digest.
+	// ItemOnChange reads the list only in a refresh, because it may be long or lack the digest.
 	ItemOnChange
-	// ItemAlways is for lists that lack attributes.
+	// ItemAlways always reads the item, because the list lacks attributes.
 	ItemAlways
 )
 
-// shortNoun is the noun without the words that lead to the id.
+// shortNoun returns the noun without a suffix such as "of node".
 func (k *Kind) shortNoun() string {
 	noun, _, _ := strings.Cut(k.Noun, " of ")
 	return noun
 }
 
-// withArticle is the noun after "a" or "an". The nouns in capitals are spelled out, USB and PCI with a consonant.
+// withArticle returns the noun after "a" or "an". Only the acronyms that start with A, H or S take
+// "an".
 func (k *Kind) withArticle() string {
 	if strings.ContainsAny(k.Noun[:1], "AHS") {
 		return "an " + k.shortNoun()
@@ -163,29 +165,29 @@ func (k *Kind) plural() string {
 	return k.shortNoun() + "s"
 }
 
-// Change is what a plan is about to do with one object.
+// Change is the planned change of one object.
 type Change struct {
 	Client *proxmox.Client
-	// State is what there is, without values where the object is yet to be made; Plan what
-	// there will be, without values where it is to be deleted.
+	// State is the prior state, which is empty for a create. Plan is the planned state, which is
+	// empty for a destroy.
 	State, Plan settings.Document
-	// Config is the configuration of a plan, which alone has the write-only values.
+	// Config is the configuration. Only it contains write-only values.
 	Config settings.Document
 	Diags  *diag.Diagnostics
-	// Deletes is set where the object of the State is destroyed or replaced.
+	// Deletes is set if the object of the State is destroyed or replaced.
 	Deletes bool
 
 	kind *Kind
-	// found is the object as it was read a moment ago; nil where it was not.
+	// found is the object as it was just read, or nil if it was not read.
 	found proxmox.Object
-	// reapplies is set where the object is only restored for a guest that is replaced.
+	// reapplies is set if the object is only restored because its guest is replaced.
 	reapplies bool
 }
 
-// placeholder is an attribute in an ID.
+// placeholder matches an attribute in [Kind.ID].
 var placeholder = regexp.MustCompile(`\{(\w+)\}`)
 
-// IDNames are the attributes that identify an object.
+// IDNames returns the attributes that identify an object.
 func (k *Kind) IDNames() []string {
 	var names []string
 	for _, found := range placeholder.FindAllStringSubmatch(k.ID, -1) {
@@ -194,7 +196,7 @@ func (k *Kind) IDNames() []string {
 	return names
 }
 
-// id is how the object of a document is named in an import; "" where that is not known yet.
+// id returns the import id of an object, or "" if it is not known yet.
 func (k *Kind) id(d settings.Document) string {
 	id := k.ID
 	for _, name := range k.IDNames() {
@@ -207,13 +209,13 @@ func (k *Kind) id(d settings.Document) string {
 	return id
 }
 
-// quoted is a placeholder as a regular expression has it.
+// quoted matches a placeholder after [regexp.QuoteMeta].
 var quoted = regexp.MustCompile(`\\\{\w+\\\}`)
 
-// parseID finds the identifying attributes in the id of an import.
+// parseID extracts the identifying attributes from an import id.
 func (k *Kind) parseID(id string) (values map[string]string, ok bool) {
 	form := quoted.ReplaceAllString(regexp.QuoteMeta(k.ID), "(.+?)")
-	form = strings.Replace(form, "(.+?)!", "(.+)!", 1) // The id of a user may hold one, too.
+	form = strings.Replace(form, "(.+?)!", "(.+)!", 1) // A user id may contain "!" too.
 	found := regexp.MustCompile("^" + form + "$").FindStringSubmatch(id)
 	if found == nil {
 		return nil, false
@@ -225,7 +227,7 @@ func (k *Kind) parseID(id string) (values map[string]string, ok bool) {
 	return values, true
 }
 
-// names are the keys of PVE that name the object of a document.
+// names returns the identifying keys of an object, as PVE calls them, with their values.
 func (k *Kind) names(d settings.Document) map[string]string {
 	names, identifying := map[string]string{}, k.IDNames()
 	for i := range k.Settings.Settings {
@@ -239,9 +241,9 @@ func (k *Kind) names(d settings.Document) map[string]string {
 	return names
 }
 
-// find looks for an object. A refresh takes the lists that all share; what is to be changed
-// is looked at anew. It is not there only where PVE says so: a list leaves out what the
-// token may not see.
+// find reads an object. A refresh uses the lists cached for the run; a change reads it again. The
+// object counts as missing only if PVE reports that, because a list omits what the token may not
+// see.
 func (k *Kind) find(ctx context.Context, client *proxmox.Client, d settings.Document, refresh bool) (found proxmox.Object, there bool, err error) {
 	if k.Sections != nil {
 		return k.gather(ctx, client, k.names(d), k.keysOf(d), refresh)
@@ -262,7 +264,7 @@ func (k *Kind) find(ctx context.Context, client *proxmox.Client, d settings.Docu
 		}
 	}
 	if strings.Contains(string(k.Item), "{type}") && names["type"] == "" {
-		all, err := client.Objects.Read(ctx, k.List, names, nil) // An import names no type.
+		all, err := client.Objects.Read(ctx, k.List, names, nil) // An import id has no type.
 		entry, listed := k.among(all, names)
 		if err != nil || !listed {
 			return nil, false, err
@@ -282,13 +284,13 @@ func (k *Kind) find(ctx context.Context, client *proxmox.Client, d settings.Docu
 		return nil, false, err
 	}
 	if len(all) == 1 {
-		maps.Copy(all[0], names) // PVE need not repeat what it was asked for.
+		maps.Copy(all[0], names) // The response may omit the identifying keys.
 	}
 	found, there = k.among(all, names)
 	return found, there, nil
 }
 
-// among finds the object of the names.
+// among returns the object with the given identifying keys.
 func (k *Kind) among(all []proxmox.Object, names map[string]string) (proxmox.Object, bool) {
 	for _, each := range all {
 		for _, object := range k.parts(each) {
@@ -327,8 +329,8 @@ func (k *Kind) see(entry proxmox.Object) proxmox.Object {
 	return entry
 }
 
-// read puts what PVE says of an object into its document; after an import with what PVE has
-// filled in by itself.
+// read copies an object from PVE into its document. After an import it includes the values that PVE
+// filled in itself.
 func (k *Kind) read(d settings.Document, found proxmox.Object, imported bool, diags *diag.Diagnostics) settings.Document {
 	if k.Reconcile != nil {
 		found = maps.Clone(found)

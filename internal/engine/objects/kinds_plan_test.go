@@ -8,8 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/provider"
 )
 
-// TestSayingNothing leaves no difference where a configuration says nothing in words, or
-// what PVE spells otherwise.
+// TestSayingNothing expects no diff for empty values, and for values that PVE normalizes.
 func TestSayingNothing(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
@@ -30,7 +29,8 @@ func TestSayingNothing(t *testing.T) {
 	}
 }
 
-// TestRefusedEarly refuses in the plan what PVE would in the apply, or take for its default.
+// TestRefusedEarly expects the plan to reject values that PVE would reject at apply, or replace
+// with its default.
 func TestRefusedEarly(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})

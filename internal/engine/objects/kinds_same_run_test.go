@@ -9,11 +9,11 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// inRange configures a provider that makes guests.
+// inRange configures a provider that may create guests.
 var inRange = protocol.Object{"vmid_range": protocol.Object{"first": 20000, "last": 20999}}
 
-// TestMadeInTheSameRun plans and makes what is on storages and in networks that the same
-// run makes, and refuses it where nothing makes them.
+// TestMadeInTheSameRun plans and applies resources that use a storage or network of the same run.
+// Without that storage or network the plan must fail.
 func TestMadeInTheSameRun(t *testing.T) {
 	t.Parallel()
 	type made struct {
@@ -80,8 +80,8 @@ func TestMadeInTheSameRun(t *testing.T) {
 	}
 }
 
-// TestWaitingVNet: a network that an earlier run made but did not apply is there for guests
-// once this run applies it.
+// TestWaitingVNet checks that guests may use a pending VNet of an earlier run if this run applies
+// it.
 func TestWaitingVNet(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", inRange)

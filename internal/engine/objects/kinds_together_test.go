@@ -10,8 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/provider"
 )
 
-// TestDeletedTogether deletes a user whose group has gone in the same run: PVE has taken it
-// out of the user by itself.
+// TestDeletedTogether deletes a user after its group, which PVE has removed from the user's groups.
 func TestDeletedTogether(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
@@ -22,7 +21,7 @@ func TestDeletedTogether(t *testing.T) {
 	objecttest.Settle(t, lab, user, nil)
 }
 
-// TestUnseenIsNotGone keeps a line of the access control that the token may not see any more.
+// TestUnseenIsNotGone keeps an ACL entry in the state when the token may no longer see it.
 func TestUnseenIsNotGone(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
@@ -38,7 +37,7 @@ func TestUnseenIsNotGone(t *testing.T) {
 	objecttest.Settle(t, lab, line, nil)
 }
 
-// TestSecretFile writes over no file that holds something else.
+// TestSecretFile checks that secret_file never overwrites an unrelated file.
 func TestSecretFile(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})

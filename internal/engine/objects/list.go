@@ -16,9 +16,10 @@ var _ list.ListResourceWithConfigure = (*List)(nil)
 // List is the list resource of a kind of objects.
 type List struct{ Resource }
 
-// ListResourceConfigSchema describes what can be asked for.
+// ListResourceConfigSchema describes the query, which has no arguments.
 func (l *List) ListResourceConfigSchema(_ context.Context, _ list.ListResourceSchemaRequest, resp *list.ListResourceSchemaResponse) {
-	resp.Schema = schema.Schema{MarkdownDescription: "Lists all that the token can see.\n\nNothing marks one as managed by Terraform: import only those that are yours."}
+	resp.Schema = schema.Schema{MarkdownDescription: "Lists all objects of this type that the token can see.\n\nThe list does not show " +
+		"which of them Terraform manages: import only those that are yours."}
 }
 
 // List lists the objects.
@@ -50,7 +51,7 @@ func (k *Kind) candidates(ctx context.Context, client *proxmox.Client) ([]listin
 	return candidates, err
 }
 
-// all are the objects that the token may see.
+// all returns the objects that the token may see.
 func (k *Kind) all(ctx context.Context, client *proxmox.Client) ([]proxmox.Object, error) {
 	if k.Calls != nil {
 		return k.Calls.Read(ctx, client, nil, true)

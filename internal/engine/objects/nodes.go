@@ -6,8 +6,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// OfNodes lists what the node of the names has, or without names what all have that are
-// online.
+// OfNodes lists the objects of the node in names or, if names is nil, of all online nodes.
 func OfNodes(ctx context.Context, client *proxmox.Client, names map[string]string, read func(node string) ([]proxmox.Object, error)) ([]proxmox.Object, error) {
 	nodes := []string{names["node"]}
 	if names == nil {

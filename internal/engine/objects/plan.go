@@ -14,11 +14,12 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// privateHeld keeps which object a resource has, while it is planned anew in its own place.
+// privateHeld records the id of the resource's object, so that a forced replacement can recognize
+// it.
 const privateHeld = "held"
 
-// ModifyPlan plans the object: what is configured, and nothing else. A plan that changes
-// nothing makes no call.
+// ModifyPlan plans the configured attributes and no others. A plan without changes sends no
+// request.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	change := Change{State: settings.Load(ctx, req.State, &resp.Diagnostics), Diags: &resp.Diagnostics, kind: r.Kind}
 	config := settings.Load(ctx, req.Config, &resp.Diagnostics)
@@ -66,8 +67,8 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 }
 
-// check looks whether the cluster knows such objects, the token may change them, and what
-// else is known to be wrong.
+// check verifies that the cluster's version supports the object and that the token may change it,
+// and runs the kind's own checks.
 func (r *Resource) check(ctx context.Context, change *Change) {
 	if !r.Ready() || !r.Data.RequireQuorum(ctx, change.Diags) {
 		return
@@ -92,13 +93,13 @@ func (r *Resource) check(ctx context.Context, change *Change) {
 	}
 }
 
-// checkForcedReplacement checks the deletion of an object that is tainted, or named by -replace
-// or replace_triggered_by. The CLI plans these without their state, so the object is read.
+// checkForcedReplacement checks the deletion of an object that is tainted, or named by -replace or
+// replace_triggered_by. The CLI plans these without their state, so the object is read from PVE.
 func (r *Resource) checkForcedReplacement(ctx context.Context, change *Change) {
 	if !r.Kind.Deletion.checks() || change.Client == nil || change.Diags.HasError() || r.Kind.id(change.Plan) == "" {
 		return
 	}
-	found, there, _ := r.Kind.find(ctx, change.Client, change.Plan, true) // Delete reports an error, and checks again.
+	found, there, _ := r.Kind.find(ctx, change.Client, change.Plan, true) // Delete checks again, and reports any error.
 	if there {
 		old := *change
 		old.State, old.found, old.Deletes = r.Kind.read(change.Plan, found, false, change.Diags), found, true
@@ -106,7 +107,7 @@ func (r *Resource) checkForcedReplacement(ctx context.Context, change *Change) {
 	}
 }
 
-// use is what an object takes of the token.
+// use returns the privileges that managing the object needs.
 func (k *Kind) use(object settings.Document) tfbase.Use {
 	use := tfbase.Use{Capability: k.Name, Action: "manage " + k.called(object), Scope: privileges.Scope{}}
 	for scope, name := range k.Scopes {
@@ -118,7 +119,7 @@ func (k *Kind) use(object settings.Document) tfbase.Use {
 	return use
 }
 
-// isKnown reports whether the cluster's version has such objects, and adds the error.
+// isKnown reports whether the cluster's version supports the kind, and adds an error if not.
 func (r *Resource) isKnown(ctx context.Context, change *Change) bool {
 	version, err := change.Client.Cluster.Version(ctx)
 	if err != nil {
@@ -136,7 +137,7 @@ func (r *Resource) isKnown(ctx context.Context, change *Change) bool {
 	return false
 }
 
-// checkVersions refuses the settings that the cluster's version does not know.
+// checkVersions rejects attributes that the cluster's version does not support.
 func (k *Kind) checkVersions(ctx context.Context, c *Change) {
 	if !c.Plan.Exists() {
 		return
@@ -152,9 +153,9 @@ func (k *Kind) checkVersions(ctx context.Context, c *Change) {
 	})
 }
 
-// checkNew refuses a new object whose name is taken. Where a resource of this run has it, that
-// may be this very one: the CLI plans what is tainted as if nothing were there, and says
-// nothing of it. The apply refuses what is still there.
+// checkNew rejects a new object whose name is taken. If a resource of this run manages that name,
+// it may be this same resource: the CLI plans a tainted resource as a plain create. That gets a
+// warning, and the apply fails if the object still exists.
 func (r *Resource) checkNew(ctx context.Context, change *Change) {
 	if r.Kind.IsAlways() || change.Client == nil || change.Diags.HasError() || r.Kind.id(change.Plan) == "" {
 		return

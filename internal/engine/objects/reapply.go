@@ -14,8 +14,8 @@ import (
 // planReapply plans an update of an object whose guest is replaced, see [tfbase.Reapply]. It
 // reports whether that is the only change.
 //
-// The plan at apply has to agree with the first one, so the attribute is unknown wherever an
-// unknown value may turn out to be the one in the state, and never beside a known change.
+// The plan at apply time must agree with the first one. The attribute is therefore unknown whenever
+// an unknown value may turn out to equal the state, and never together with a known change.
 func (r *Resource) planReapply(req resource.ModifyPlanRequest, change *Change) bool {
 	if r.Kind.Guests == nil || !change.State.Exists() {
 		return false
@@ -29,11 +29,11 @@ func (r *Resource) planReapply(req resource.ModifyPlanRequest, change *Change) b
 	return reapplies
 }
 
-// changeOrRestore changes an object, or creates it again where PVE has deleted it with a guest.
+// changeOrRestore updates an object, or recreates it if PVE has deleted it along with a guest.
 func (r *Resource) changeOrRestore(ctx context.Context, client *proxmox.Client, config, plan, state settings.Document) error {
 	k := r.Kind
 	if k.PutOnly {
-		_, err := k.make(ctx, client, config, plan) // Stating it again does both.
+		_, err := k.make(ctx, client, config, plan) // The same PUT updates and restores.
 		return err
 	}
 	if k.Guests != nil && (r.IsReplaced(k.Guests(state)...) || !slices.Equal(k.Guests(state), k.Guests(plan))) {

@@ -53,8 +53,8 @@ func (r *Resource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRe
 	resp.IdentitySchema = identityschema.Schema{Attributes: attributes}
 }
 
-// Create makes the object. It was not there a moment before: so one that is there after a
-// lost answer, and is as it should be, is the one that was made.
+// Create creates the object. It first checks that none exists. After a lost response, an object
+// that exists and matches the plan is therefore the one that this request created.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	config := settings.Load(ctx, req.Config, &resp.Diagnostics)
 	plan := settings.Load(ctx, req.Plan, &resp.Diagnostics)
@@ -101,7 +101,7 @@ func (k *Kind) inspect(ctx context.Context, client *proxmox.Client, object setti
 	}
 }
 
-// Read looks at the object.
+// Read refreshes the object.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	state := settings.Load(ctx, req.State, &resp.Diagnostics)
 	client := r.Client(&resp.Diagnostics)
@@ -142,8 +142,8 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 }
 
-// mayHide reports whether an object may be there though no list has it: PVE leaves out what the
-// token may not see, and some kinds are in lists alone.
+// mayHide reports whether an object that no list contains may still exist. PVE omits what the token
+// may not see, and some kinds can only be read from lists.
 func (k *Kind) mayHide(ctx context.Context, client *proxmox.Client, state settings.Document) bool {
 	if !k.PutOnly && k.Calls == nil {
 		return false
@@ -152,7 +152,7 @@ func (k *Kind) mayHide(ctx context.Context, client *proxmox.Client, state settin
 	return !k.use(state).Check(ctx, client, &lacks)
 }
 
-// Update changes what differs, as it is now.
+// Update reads the object and sends what differs from the plan.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	config := settings.Load(ctx, req.Config, &resp.Diagnostics)
 	plan := settings.Load(ctx, req.Plan, &resp.Diagnostics)
@@ -171,7 +171,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	}
 	if err := r.Kind.after(ctx, client, plan); err != nil {
 		explain.AddError(&resp.Diagnostics, "finish updating "+r.Kind.called(plan), err)
-		return // The next plan shows the change again, and the next apply ends it.
+		return // The next plan shows the change again, and the next apply finishes it.
 	}
 	changed := r.Kind.settle(ctx, client, plan, nil, &resp.Diagnostics)
 	changed.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
@@ -179,8 +179,8 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	r.Kind.inspect(ctx, client, changed, &resp.Diagnostics)
 }
 
-// Delete deletes the object, unless somebody has changed it since it was last read: it may
-// be another one of the same name.
+// Delete deletes the object, unless it has changed since it was last read: it may be a different
+// object with the same name.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	state := settings.Load(ctx, req.State, &resp.Diagnostics)
 	client := r.Client(&resp.Diagnostics)
@@ -209,7 +209,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		return
 	}
 	err = r.Kind.remove(ctx, client, state)
-	if apierrors.IsLostAnswer(err) || err != nil && r.Kind.PutOnly { // A fact may have gone with what it names.
+	if apierrors.IsLostAnswer(err) || err != nil && r.Kind.PutOnly { // PVE deletes an ACL entry along with its user or guest.
 		unfinished := r.Kind.awaitTasks(ctx, client)
 		if unfinished == nil {
 			unfinished = r.Kind.after(ctx, client, state)
@@ -226,7 +226,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 // privateImported is set from the import to the first read.
 const privateImported = "imported"
 
-// ImportState takes over an object that is there, by its id or its identity.
+// ImportState imports an existing object by id or by identity.
 func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	if r.Kind.IsAlways() {
 		resp.Diagnostics.AddError("There is nothing to import for proxmox_"+r.Kind.Name, "These settings always exist. Apply the resource instead: it takes over the configured settings, and no others.")
@@ -247,7 +247,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 		r.Kind.setting(name).Check(ctx, path.Root(name), text, &resp.Diagnostics)
 	}
 	if resp.Diagnostics.HasError() {
-		return // PVE would ask for privileges on what cannot be.
+		return // PVE would report missing privileges for an invalid id.
 	}
 	tfbase.SetPrivate(ctx, resp.Private, privateImported, true, &resp.Diagnostics)
 	for name, text := range values {
@@ -255,7 +255,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 	}
 }
 
-// identity are the values of an object's identity.
+// identity returns the values of an object's resource identity.
 func (k *Kind) identity(d settings.Document) map[string]attr.Value {
 	values := map[string]attr.Value{}
 	for _, name := range k.IDNames() {
@@ -264,31 +264,31 @@ func (k *Kind) identity(d settings.Document) map[string]attr.Value {
 	return values
 }
 
-// called is how messages name an object.
+// called returns the object's name in messages, such as "pool web".
 func (k *Kind) called(d settings.Document) string { return k.Noun + " " + k.id(d) }
 
-// setting finds an attribute of the first level.
+// setting returns a top-level setting by name.
 func (k *Kind) setting(name string) *settings.Setting {
 	i := slices.IndexFunc(k.Settings.Settings, func(s settings.Setting) bool { return s.Name == name })
 	return &k.Settings.Settings[i]
 }
 
-// owned are the settings that are the resource's: all that its state says, but for what PVE
-// reports.
+// owned returns the settings that the resource manages: those in its state, except the read-only
+// ones.
 func (k *Kind) owned(state settings.Document) settings.Applied {
 	written := k.Settings.Without(func(s *settings.Setting) bool { return s.Source == settings.Reported })
 	return written.Given(state)
 }
 
-// addConflict explains a creation that PVE refused because something exists. That may be
-// another thing than the object: a default gateway, a keyring, a job with the same target.
+// addConflict reports a create that PVE rejected because something already exists. That may be
+// something other than the object: a default gateway, a keyring, a job with the same target.
 func (k *Kind) addConflict(ctx context.Context, client *proxmox.Client, plan settings.Document, refusal error, diags *diag.Diagnostics) {
 	if _, there, _ := k.find(ctx, client, plan, false); there && !k.IsAlways() {
 		k.addExists(diags, plan)
 		return
 	}
-	diags.AddError("Cannot create "+k.called(plan)+": it conflicts with something that exists",
-		fmt.Sprintf("%v\n\nRemove what Proxmox VE names there, or change the configuration so that the two do not conflict.", refusal))
+	diags.AddError("Cannot create "+k.called(plan)+": it conflicts with an existing object or setting",
+		fmt.Sprintf("%v\n\nRemove what this error names, or change the configuration so that the two do not conflict.", refusal))
 }
 
 func (k *Kind) addExists(diags *diag.Diagnostics, plan settings.Document) {

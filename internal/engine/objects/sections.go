@@ -17,23 +17,24 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// Section is where PVE keeps some of what an object has that is always there.
+// Section is an API path with some of the settings of an object that always exists.
 type Section struct {
-	// Path is where that is read, and changed with the Method, PUT unless it says another.
+	// Path is read with GET and changed with Method, which defaults to PUT.
 	Path   proxmox.ObjectPath
 	Method string
-	// Keys are those that are there; nil is all.
+	// Keys are the keys at this path; nil means all.
 	Keys []string
-	// Always are keys that PVE wants with every change. They are emptied, not deleted.
+	// Always are keys that PVE requires in every update. They are set to "" instead of being
+	// deleted.
 	Always []string
 }
 
 func (s *Section) has(key string) bool { return s.Keys == nil || slices.Contains(s.Keys, key) }
 
-// digest is the key under which the section's digest is found.
+// digest returns the key under which gather stores the section's digest.
 func (s *Section) digest() string { return "digest of " + string(s.Path) }
 
-// gather reads the sections in which the keys are. What has them is always there.
+// gather reads the sections that contain the given keys.
 func (k *Kind) gather(ctx context.Context, client *proxmox.Client, names map[string]string, keys []string, refresh bool) (found proxmox.Object, there bool, err error) {
 	found = maps.Clone(names)
 	for i := range k.Sections {
@@ -59,7 +60,7 @@ func (k *Kind) gather(ctx context.Context, client *proxmox.Client, names map[str
 	return found, true, nil
 }
 
-// keysOf are the keys of which a document says something, but for those that name it.
+// keysOf returns PVE's keys of the attributes that are set in a document.
 func (k *Kind) keysOf(d settings.Document) []string { return keysOf(&k.Settings, d.Object()) }
 
 func keysOf(g *settings.Group, object attr.Value) []string {
@@ -76,9 +77,9 @@ func keysOf(g *settings.Group, object attr.Value) []string {
 	return keys
 }
 
-// adjust changes what differs in the sections. What the state has and nobody configures any
-// more returns to PVE's default. After a lost answer it changes what differs still, and so it
-// does where somebody has changed a section meanwhile: another resource may have the rest.
+// adjust sends what differs to each section. An attribute that was removed from the configuration
+// returns to PVE's default. After a lost response it compares and sends again. It does the same
+// after a concurrent change, because another resource may manage the section's other keys.
 func (k *Kind) adjust(ctx context.Context, client *proxmox.Client, config, plan, state settings.Document) error {
 	for lost := 0; ; {
 		err := k.adjustOnce(ctx, client, config, plan, state)
@@ -125,7 +126,7 @@ func (k *Kind) adjustOnce(ctx context.Context, client *proxmox.Client, config, p
 	return nil
 }
 
-// params are what a change of the section has to say, none where nothing differs.
+// params returns the parameters that update the section, or nil if nothing differs.
 func (s *Section) params(update proxmox.ConfigUpdate, now map[string]string) url.Values {
 	params := url.Values{}
 	for key, value := range update.Set {

@@ -31,7 +31,7 @@ var fragments = []string{"a", "Z9", "ü", "–", "日本", "🙂", "Ã¼", " ", 
 type textSubject struct {
 	kind   string
 	config o
-	// version is that of PVE; "" is the newest.
+	// version is PVE's version; "" means the newest.
 	version string
 	// prepare creates what the configuration names, and returns attributes that depend on it.
 	prepare func(*testing.T, *protocol.Lab) o
@@ -43,13 +43,13 @@ type textSubject struct {
 type textRow struct {
 	name      string
 	attribute *tfprotov6.SchemaAttribute
-	// held is its configured value, and put returns the configuration with another one.
+	// held is the configured value; put returns the configuration with another value.
 	held any
 	put  func(value any) o
 }
 
-// TestEveryTextRoundTrips holds of every text and collection of every resource that whatever
-// passes the plan applies, and then plans empty.
+// TestEveryTextRoundTrips checks for every string and collection attribute of every resource that a
+// value which passes the plan also applies, and then plans empty.
 func TestEveryTextRoundTrips(t *testing.T) {
 	if testing.Short() {
 		t.Skip("applies several texts to every attribute")
@@ -102,7 +102,7 @@ func (s textSubject) try(t *testing.T, attributes []*tfprotov6.SchemaAttribute, 
 		for _, value := range row.values(s.sampled) {
 			accepted, problem := objecttest.Converge(t, lab, "proxmox_"+s.kind, object, row.put(value))
 			if !accepted && strings.Contains(problem, "value must be one of") {
-				break // No other text is one of them.
+				break // The attribute is an enum.
 			}
 			changed = changed || accepted
 			if accepted && problem != "" && !namesWhatIsMissing(row.name, problem) {
@@ -124,7 +124,7 @@ func (s textSubject) try(t *testing.T, attributes []*tfprotov6.SchemaAttribute, 
 	}
 }
 
-// restart destroys the object, and creates it as it was at first.
+// restart destroys the object, and creates it from the original configuration.
 func (s textSubject) restart(t *testing.T, lab *protocol.Lab, object *protocol.Resource) *protocol.Resource {
 	t.Helper()
 	if object.State != nil {
@@ -141,7 +141,7 @@ func (s textSubject) restart(t *testing.T, lab *protocol.Lab, object *protocol.R
 	return object
 }
 
-// values are what is tried in a row.
+// values returns the values to try in the attribute.
 func (r textRow) values(sampled bool) []any {
 	seed := fnv.New64()
 	fmt.Fprint(seed, r.name)
@@ -197,7 +197,8 @@ func (r textRow) values(sampled bool) []any {
 	return values
 }
 
-// formsOf are the ways in which a text is tried. After a valid sample it passes more formats.
+// formsOf returns the variants in which a text is tried. Appended to a valid sample, it passes more
+// validators.
 func formsOf(sample, text string) []string {
 	switch {
 	case sample == "" || text == "" || text == "0":
@@ -280,7 +281,7 @@ func isType(name string) bool {
 	return false
 }
 
-// within is a configuration without the attributes that a schema lacks.
+// within returns a configuration without the attributes that the schema lacks.
 func within(attributes []*tfprotov6.SchemaAttribute, config o) o {
 	kept := o{}
 	for _, attribute := range attributes {

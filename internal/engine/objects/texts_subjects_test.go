@@ -27,7 +27,7 @@ var references = strings.Fields(`
 var missingObject = regexp.MustCompile(`the apply fails: (?s:.*)` +
 	`(?i:n.t exist|no such|non-existent|unable to find|cannot be reached|undefined type|wrong interface type|unknown protocol|invalid time zone|not managed by this provider|is not defined)`)
 
-// namesWhatIsMissing reports whether an apply has failed since a reference names nothing.
+// namesWhatIsMissing reports whether an apply failed because a referenced object does not exist.
 func namesWhatIsMissing(row, problem string) bool {
 	return slices.Contains(references, row) && missingObject.MatchString(problem)
 }

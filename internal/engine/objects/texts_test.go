@@ -42,7 +42,7 @@ func TestTextOutsideLatin1LeavesItsNeighboursAlone(t *testing.T) {
 	}
 }
 
-// TestTextsOfEarlierReleasesPlanEmpty has PVE hold what was sent without an encoding.
+// TestTextsOfEarlierReleasesPlanEmpty starts from texts that were sent to PVE without an encoding.
 func TestTextsOfEarlierReleasesPlanEmpty(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)

@@ -17,8 +17,8 @@ import (
 
 var _ resource.ResourceWithValidateConfig = (*Resource)(nil)
 
-// typeOf is the type of an object, as PVE calls it: the one group of its kind's types that
-// it has. It is "" where the kind has none, or that is not known yet.
+// typeOf returns PVE's name for the type of an object, from the one type attribute that is set. It
+// returns "" if the kind has no types or none is set.
 func (k *Kind) typeOf(d settings.Document) string {
 	for _, name := range k.Types {
 		if !settings.IsNull(d.Values[name]) {
@@ -28,7 +28,7 @@ func (k *Kind) typeOf(d settings.Document) string {
 	return ""
 }
 
-// ValidateConfig wants just one type, and what the kind itself checks.
+// ValidateConfig requires exactly one type, and runs the kind's own validation.
 func (r *Resource) ValidateConfig(ctx context.Context, req resource.ValidateConfigRequest, resp *resource.ValidateConfigResponse) {
 	if r.Kind.Types == nil && r.Kind.Validate == nil {
 		return
@@ -51,8 +51,8 @@ func (r *Resource) ValidateConfig(ctx context.Context, req resource.ValidateConf
 	}
 }
 
-// onlyType takes out of what was read the groups of other types, which may have settings of
-// the same keys, and puts in that of its own even where it says nothing.
+// onlyType clears the attributes of other types, which may share keys with the object's type. It
+// sets the attribute of the object's own type even if that has no values.
 func (k *Kind) onlyType(d settings.Document, found proxmox.Object) {
 	for _, group := range k.Settings.Groups {
 		if !slices.Contains(k.Types, group.Name) {
@@ -67,8 +67,8 @@ func (k *Kind) onlyType(d settings.Document, found proxmox.Object) {
 	}
 }
 
-// replaced are the attributes whose change makes another object: its type, and what PVE
-// fixes when it makes one.
+// replaced returns the changed attributes that force replacement: the type, and settings that PVE
+// cannot update.
 func replaced(g *settings.Group, at path.Path, types []string, planned, held map[string]attr.Value) path.Paths {
 	var paths path.Paths
 	for i := range g.Settings {
@@ -89,7 +89,7 @@ func replaced(g *settings.Group, at path.Path, types []string, planned, held map
 	return paths
 }
 
-// documented is a copy of a group whose descriptions say what forces replacement.
+// documented returns a copy of a group whose descriptions say which attributes force replacement.
 func (k *Kind) documented(g *settings.Group) *settings.Group {
 	consequence := " forces replacement: the " + k.shortNoun() + " is destroyed and recreated."
 	if k.IsAlways() {
@@ -111,7 +111,8 @@ func (k *Kind) documented(g *settings.Group) *settings.Group {
 	return &copied
 }
 
-// meansSame reports whether two values of a setting give the same object: to write out its default changes nothing.
+// meansSame reports whether two values of a setting are equivalent: an explicit default equals
+// null.
 func meansSame(s *settings.Setting, a, b attr.Value) bool {
 	isDefault := func(value attr.Value) bool {
 		return settings.IsNull(value) || settings.IsKnown(value) && s.Source == settings.Configured && (s.IsAbsent(value) || s.Form.Print(value) == "")
@@ -119,15 +120,15 @@ func meansSame(s *settings.Setting, a, b attr.Value) bool {
 	return settings.IsSame(a, b) || isDefault(a) && isDefault(b)
 }
 
-// isFixed reports whether a key is an optional setting that no update may send. Only its default
-// can have been written out or left out, see [meansSame].
+// isFixed reports whether a key is an optional setting that no update may send. It can only have
+// changed between null and its default, see [meansSame].
 func isFixed(g *settings.Group, key string) bool {
 	return slices.ContainsFunc(g.Settings, func(s settings.Setting) bool { return s.Key == key && s.Fixed && s.Absent != nil }) ||
 		slices.ContainsFunc(g.Groups, func(sub *settings.Group) bool { return isFixed(sub, key) })
 }
 
-// addSecrets adds the write-only settings: all of a new object, which was not found, and later
-// those whose version has changed, or whose names PVE does not have.
+// addSecrets adds the write-only settings to the parameters: all for a new object (found is nil),
+// otherwise those whose version has changed or whose names differ from those in PVE.
 func addSecrets(params url.Values, g *settings.Group, config, held map[string]attr.Value, found proxmox.Object) {
 	for i := range g.Settings {
 		s := &g.Settings[i]

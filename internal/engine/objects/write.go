@@ -20,7 +20,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// make has PVE make the object.
+// make creates the object and returns PVE's response.
 func (k *Kind) make(ctx context.Context, client *proxmox.Client, config, plan settings.Document) (proxmox.Object, error) {
 	if k.Sections != nil {
 		return nil, k.adjust(ctx, client, config, plan, settings.Document{})
@@ -52,8 +52,8 @@ func (k *Kind) make(ctx context.Context, client *proxmox.Client, config, plan se
 	return client.Objects.Change(ctx, method, at, k.names(plan), params)
 }
 
-// change has PVE change what differs. A digest is that of all objects of the kind: where only
-// another one was changed meanwhile, the same is sent again.
+// change sends what differs. A digest covers all objects of the kind, so the update is sent again
+// if only another object was changed meanwhile.
 func (k *Kind) change(ctx context.Context, client *proxmox.Client, config, plan, state settings.Document) error {
 	if k.Sections != nil {
 		return k.adjust(ctx, client, config, plan, state)
@@ -93,13 +93,13 @@ func (k *Kind) change(ctx context.Context, client *proxmox.Client, config, plan,
 	}
 }
 
-// same reports whether an object is as it was, as far as the settings tell.
+// same reports whether two reads of an object agree in all its settings.
 func (k *Kind) same(d settings.Document, before, now proxmox.Object) bool {
 	var diags diag.Diagnostics
 	return k.read(d, before, false, &diags).Equal(k.read(d, now, false, &diags))
 }
 
-// remove has PVE delete the object.
+// remove deletes the object.
 func (k *Kind) remove(ctx context.Context, client *proxmox.Client, state settings.Document) error {
 	if k.Sections != nil {
 		return k.adjust(ctx, client, settings.Document{}, state, state)
@@ -132,7 +132,7 @@ func (k *Kind) after(ctx context.Context, client *proxmox.Client, object setting
 	return k.After(ctx, client, object)
 }
 
-// params are what a call has to say, for an object that is as found to become as planned.
+// params returns the request parameters that turn the object as found into the planned one.
 func (k *Kind) params(ctx context.Context, client *proxmox.Client, at proxmox.ObjectPath, found proxmox.Object, config, plan, state settings.Document) (url.Values, error) {
 	now := map[string]string{}
 	maps.Copy(now, found)
@@ -177,7 +177,7 @@ func (k *Kind) params(ctx context.Context, client *proxmox.Client, at proxmox.Ob
 	}
 	for key := range k.names(plan) {
 		if strings.Contains(string(at), "{"+key+"}") {
-			params.Del(key) // The path says it.
+			params.Del(key) // It is part of the path.
 		}
 	}
 	if k.Encode != nil {
@@ -186,7 +186,7 @@ func (k *Kind) params(ctx context.Context, client *proxmox.Client, at proxmox.Ob
 	return params, nil
 }
 
-// defaultOf is what is sent for a key that cannot be deleted.
+// defaultOf returns the value that unsets a key which cannot be deleted.
 func (k *Kind) defaultOf(key string) string {
 	for i := range k.Settings.Settings {
 		if s := &k.Settings.Settings[i]; s.Key == key && s.Absent != nil {
@@ -196,8 +196,7 @@ func (k *Kind) defaultOf(key string) string {
 	return ""
 }
 
-// settle is what was planned, with what only PVE can tell: what it has told, and what it has
-// now.
+// settle fills in the plan's unknown values from the response to the change and from a new read.
 func (k *Kind) settle(ctx context.Context, client *proxmox.Client, plan settings.Document, told proxmox.Object, diags *diag.Diagnostics) settings.Document {
 	if !slices.ContainsFunc(slices.Collect(maps.Values(plan.Values)), attr.Value.IsUnknown) {
 		return plan
@@ -216,7 +215,7 @@ func (k *Kind) settle(ctx context.Context, client *proxmox.Client, plan settings
 	return plan
 }
 
-// holds reports whether PVE has the object as it was planned.
+// holds reports whether the object in PVE matches the plan.
 func (k *Kind) holds(ctx context.Context, client *proxmox.Client, plan settings.Document) bool {
 	if k.awaitTasks(ctx, client) != nil {
 		return false
@@ -230,8 +229,8 @@ func (k *Kind) holds(ctx context.Context, client *proxmox.Client, plan settings.
 	return len(differing(plan, now)) == 0
 }
 
-// changedSince names the attributes of an object that somebody has changed since it was read.
-// What a set has lost by itself is nothing, see [Kind.ShrinkingSets].
+// changedSince returns the attributes that have changed since the object was last read. Elements
+// that PVE itself removed from a set do not count, see [Kind.ShrinkingSets].
 func (k *Kind) changedSince(state, now settings.Document) []string {
 	return slices.DeleteFunc(union(differing(state, now), differing(now, state)), func(name string) bool {
 		before, _ := state.Values[name].(types.Set)
@@ -248,7 +247,7 @@ func union(a, b []string) []string {
 	return slices.Compact(all)
 }
 
-// differing names the attributes that two documents have differently, known ones.
+// differing returns the attributes that are known in a and differ in b.
 func differing(a, b settings.Document) []string {
 	var names []string
 	for name, value := range a.Values {
@@ -260,7 +259,7 @@ func differing(a, b settings.Document) []string {
 	return names
 }
 
-// awaitTasks waits for what a call may have begun whose answer was lost.
+// awaitTasks waits for the tasks that a request with a lost response may have started.
 func (k *Kind) awaitTasks(ctx context.Context, client *proxmox.Client) error {
 	for _, kind := range k.Tasks {
 		if err := client.Tasks.WaitAll(ctx, kind); err != nil {

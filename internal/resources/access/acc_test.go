@@ -16,11 +16,11 @@ import (
 
 func TestMain(m *testing.M) { acctest.Main(m) }
 
-// together are the kinds whose examples are applied at once: they need nothing that is not
-// in them.
+// together are the kinds whose examples are applied in one configuration. They depend on nothing
+// else.
 var together = []string{"acl", "group", "pool", "role", "user", "user_token", "realm"}
 
-// TestAccObjects makes, makes anew, changes and destroys what the examples show.
+// TestAccObjects creates, replaces, updates and destroys the objects of the examples.
 func TestAccObjects(t *testing.T) {
 	t.Parallel()
 	acctest.EachVersion(t, func(t *testing.T, target *acctest.Target) {
@@ -52,14 +52,14 @@ var (
 	command = regexp.MustCompile(`terraform import <address> '([^']+)'`)
 )
 
-// TestAccObjects_killed kills the provider at each call by which it makes or deletes
-// something. The next apply goes on, once what was made is imported as it says.
+// TestAccObjects_killed kills the provider at each request that creates or deletes an object. The
+// next apply succeeds after the import that the error suggests.
 func TestAccObjects_killed(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	workspace := target.Workspace(t)
-	// After its import a token is made anew for rotate_when, and a realm gets its secret again,
-	// only for that to be killed as well.
+	// After an import, rotate_when would recreate the token and a realm would get its secret again,
+	// and those requests would be killed too.
 	acctest.Must(t, workspace.Write(target.Provider()+strings.Replace(objecttest.Examples(t, "acc-killed-", together[:6]), "rotate_when", "comment", 1)))
 
 	killed := 0
@@ -87,7 +87,7 @@ func TestAccObjects_killed(t *testing.T) {
 	}
 }
 
-// takeOver imports what a killed run has made, as the refusal says.
+// takeOver imports what a killed run created, as the error suggests.
 func takeOver(t *testing.T, workspace *cli.Workspace) {
 	t.Helper()
 	_, output, err := workspace.Plan(t.Context(), "-lock=false")
@@ -102,8 +102,8 @@ func takeOver(t *testing.T, workspace *cli.Workspace) {
 	acctest.MustRun(t, workspace, "import", "-lock=false", address[1], id[1])
 }
 
-// TestAccTicket signs in a user who was made with a password, and calls with the ticket,
-// which is in no state.
+// TestAccTicket logs in as a user that was created with a password, and uses the ticket, which must
+// not be in the state.
 func TestAccTicket(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)

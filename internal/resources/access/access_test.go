@@ -14,8 +14,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// manager is a lab whose provider may manage all of access, and nothing else. It is
-// few1@pve with the token test, by the role few1-0 on /.
+// manager returns a lab whose provider may manage access control and nothing else. It is the token
+// test of few1@pve, with the role few1-0 on /.
 func manager(t *testing.T, version string) *protocol.Lab {
 	t.Helper()
 	lab := protocol.NewLabOf(t, pvelab.Options{Speed: 100, Version: version}, provider.New("test")(), "full", protocol.Object{})
@@ -23,7 +23,7 @@ func manager(t *testing.T, version string) *protocol.Lab {
 	return lab
 }
 
-// TestLockout refuses what would leave the provider without the means to undo it.
+// TestLockout rejects changes that the provider could not revert.
 func TestLockout(t *testing.T) {
 	t.Parallel()
 	lab := manager(t, "9.2")
@@ -53,7 +53,7 @@ func TestLockout(t *testing.T) {
 	refused(token, protocol.Object{"user_id": "few1@pve", "name": "test", "privilege_separation": false, "rotate_when": "now"})
 }
 
-// TestSecondWay lets a line go where another one gives the same.
+// TestSecondWay deletes an ACL entry of the provider if another entry grants the same privileges.
 func TestSecondWay(t *testing.T) {
 	t.Parallel()
 	lab := manager(t, "8.4")
@@ -63,7 +63,7 @@ func TestSecondWay(t *testing.T) {
 	}
 }
 
-// TestUnknownPrivileges names those that a version does not have.
+// TestUnknownPrivileges expects an error that names the privileges a version lacks.
 func TestUnknownPrivileges(t *testing.T) {
 	t.Parallel()
 	lab := manager(t, "8.4")
@@ -73,7 +73,8 @@ func TestUnknownPrivileges(t *testing.T) {
 	diagnostics.Single(t, "not begin with PVE")
 }
 
-// TestDeletionNamesACLEntries names the entries that go with a role, a group, a user and a token.
+// TestDeletionNamesACLEntries expects a warning that names the entries deleted with a role, group,
+// user or token.
 func TestDeletionNamesACLEntries(t *testing.T) {
 	t.Parallel()
 	lab := manager(t, "9.2")
@@ -98,8 +99,7 @@ func TestDeletionNamesACLEntries(t *testing.T) {
 	}
 }
 
-// TestSaidTwice refuses a second resource that says the same, which no look at PVE shows
-// while both are new.
+// TestSaidTwice rejects two new resources for the same ACL entry, which reading PVE cannot detect.
 func TestSaidTwice(t *testing.T) {
 	t.Parallel()
 	lab := manager(t, "9.2")
@@ -111,7 +111,7 @@ func TestSaidTwice(t *testing.T) {
 	diagnostics.Single(t, "Two resources", "@ops:PVEAuditor:/vms")
 }
 
-// TestSecret keeps a token's secret in a file, and makes another one when asked to.
+// TestSecret saves a token's secret to a file, and rotates it.
 func TestSecret(t *testing.T) {
 	t.Parallel()
 	lab := manager(t, "9.2")
@@ -133,7 +133,7 @@ func TestSecret(t *testing.T) {
 	_, diagnostics := lab.Manage(t, "proxmox_user_token").Plan(t, protocol.Object{"user_id": "ann@pve", "name": "other", "secret_file": file + "/none/x"})
 	diagnostics.Single(t, "directory of secret_file does not exist")
 
-	// With its user a token is gone, though PVE refuses to say so.
+	// A token is deleted with its user, although PVE responds with "permission denied".
 	objecttest.Call{Method: http.MethodDelete, Path: "/access/users/ann@pve", Params: nil}.Send(t, lab)
 	lab.NextRun(t)
 	if diagnostics := token.Refresh(t); len(diagnostics) != 0 || token.State != nil {
@@ -141,7 +141,7 @@ func TestSecret(t *testing.T) {
 	}
 }
 
-// TestTokenComment says that PVE 8 keeps a token's comment.
+// TestTokenComment expects an error on PVE 8, which cannot remove a token's comment.
 func TestTokenComment(t *testing.T) {
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
@@ -159,7 +159,7 @@ func TestTokenComment(t *testing.T) {
 	})
 }
 
-// TestPassword changes a password as root, and says where it cannot.
+// TestPassword changes a password as root, and expects an error with a token.
 func TestPassword(t *testing.T) {
 	t.Parallel()
 	lab := manager(t, "9.2")
@@ -194,7 +194,7 @@ func TestPassword(t *testing.T) {
 	diagnostics.Single(t, "second factor")
 }
 
-// TestDataSources lists what there is, built-in roles too.
+// TestDataSources lists all objects, including built-in roles.
 func TestDataSources(t *testing.T) {
 	t.Parallel()
 	lab := manager(t, "9.2")
@@ -229,7 +229,7 @@ func TestRootIsNeverDeleted(t *testing.T) {
 	}
 	root.Refresh(t)
 	_, diagnostics := lab.Manage(t, "proxmox_user").Plan(t, config)
-	diagnostics.Errors().Single(t, "Cannot delete user root@pam") // As the CLI plans what is tainted.
+	diagnostics.Errors().Single(t, "Cannot delete user root@pam") // This is how the CLI plans a tainted resource.
 	root.DestroyUnplanned(t).Single(t, "Cannot delete user root@pam")
 	if user := objecttest.StoredObject(t, lab, "/access/users/root@pam"); user["email"] != "root@example.com" || user["tokens"] == nil {
 		t.Errorf("root has become %v", user)

@@ -49,7 +49,7 @@ var acl = objects.Kind{
 	}},
 }
 
-// sendLine names it as PVE wants it.
+// sendLine turns principal and role into the parameters that PVE expects.
 func sendLine(_ context.Context, _ *proxmox.Client, params url.Values) error {
 	principal := params.Get("principal")
 	switch {
@@ -66,8 +66,8 @@ func sendLine(_ context.Context, _ *proxmox.Client, params url.Values) error {
 	return nil
 }
 
-// checkACL keeps the provider from taking its own rights away: a new line does, too, where it
-// says less than one above it.
+// checkACL keeps the provider from revoking its own privileges. A new entry can do that too, by
+// overriding one on a parent path.
 func checkACL(ctx context.Context, c *objects.Change) {
 	if !isCaller(ctx, c.Client, c.State.Text("principal")) && !isCaller(ctx, c.Client, c.Plan.Text("principal")) {
 		return
@@ -83,7 +83,7 @@ func checkACL(ctx context.Context, c *objects.Change) {
 	})
 }
 
-// lineOf is the line of a resource, in the form that [lines] has.
+// lineOf returns the resource's ACL entry in the form of [inuse.ACLEntries].
 func lineOf(d settings.Document) proxmox.Object {
 	propagate := "1"
 	if settings.IsFalse(d.Values["propagate"]) {
@@ -92,7 +92,7 @@ func lineOf(d settings.Document) proxmox.Object {
 	return proxmox.Object{"path": d.Text("path"), "role": d.Text("role"), "principal": inuse.UserIDs.Encode(d.Text("principal")), "propagate": propagate}
 }
 
-// guestOfACL finds the guest that an ACL line is on.
+// guestOfACL returns the VMID in an entry's path, if any.
 func guestOfACL(d settings.Document) []int {
 	return objects.GuestID(strings.TrimPrefix(d.Text("path"), "/vms/"))
 }

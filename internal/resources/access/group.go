@@ -28,7 +28,8 @@ var group = objects.Kind{
 	}},
 }
 
-// checkGroupDeletion names the ACL entries that go with a group, and keeps the provider's own.
+// checkGroupDeletion warns of the ACL entries that are deleted with a group, and rejects a lockout
+// of the provider.
 func checkGroupDeletion(ctx context.Context, c *objects.Change) {
 	gone := "@" + c.State.Text("name")
 	inuse.WarnOfACLEntries(ctx, c, "group "+gone[1:], func(line proxmox.Object) bool { return line["principal"] == gone })

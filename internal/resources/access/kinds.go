@@ -1,5 +1,5 @@
-// Package access has the resources for users, API tokens, groups, roles, ACL entries, realms
-// and pools. Each is a table that [objects] runs.
+// Package access has the resources for users, API tokens, groups, roles, ACL entries, realms and
+// pools. Each is an [objects.Kind].
 package access
 
 import "terraform-provider-proxmox/internal/engine/objects"

@@ -13,20 +13,20 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// caller is whom the provider acts as, with the access control as it sees it.
+// caller is the provider's own user and token, with the ACL and the roles that it can read.
 type caller struct {
 	user, token string
-	// separated is set for a token that has only what both have, its user and itself.
+	// separated is set for a token with privilege separation: it has only the privileges that both
+	// it and its user have.
 	separated bool
-	// groups are the user's, as lines name them.
+	// groups are the user's groups, with the "@" of ACL entries.
 	groups []string
 	lines  []proxmox.Object
-	// roles are the privileges of each.
+	// roles maps each role to its privileges.
 	roles map[string][]string
 }
 
-// callerOf looks who the provider is. It is not known where the provider may not see its
-// own user.
+// callerOf reads the provider's own permissions. They are not known if it may not see its own user.
 func callerOf(ctx context.Context, client *proxmox.Client) (me *caller, known bool) {
 	me = &caller{}
 	me.user, me.token = client.Caller()
@@ -50,7 +50,7 @@ func callerOf(ctx context.Context, client *proxmox.Client) (me *caller, known bo
 	return me, known
 }
 
-// isCaller reports whether ACL entries of a principal can decide what the provider may do.
+// isCaller reports whether the ACL entries of a principal can affect the provider's privileges.
 func isCaller(ctx context.Context, client *proxmox.Client, principal string) bool {
 	me, token := client.Caller()
 	group, isGroup := strings.CutPrefix(principal, "@")
@@ -61,7 +61,7 @@ func isCaller(ctx context.Context, client *proxmox.Client, principal string) boo
 	return err != nil || len(own) != 1 || slices.Contains(strings.Fields(own[0]["groups"]), group)
 }
 
-// join has the user be in these groups alone.
+// join replaces the user's groups.
 func (me *caller) join(groups []string) {
 	me.groups = nil
 	for _, each := range groups {
@@ -75,9 +75,9 @@ func (me *caller) holds(at, privilege string) bool {
 	return byUser && (!me.separated || me.given(at, privilege, []string{me.token}))
 }
 
-// given reports whether the access control gives a privilege on a path, to the first of some
-// of whom it says anything. What it says further down takes the place of all that it says
-// above, and what it says of a user that of the user's groups.
+// given reports whether the ACL grants a privilege on a path. At each level of the path the first
+// rank of principals that has entries decides, so a user's entries override those of its groups.
+// Entries on a deeper path override all above it.
 func (me *caller) given(at, privilege string, ranks ...[]string) bool {
 	var roles []string
 	steps := strings.Split(strings.TrimSuffix(at, "/"), "/")
@@ -94,7 +94,8 @@ func (me *caller) given(at, privilege string, ranks ...[]string) bool {
 		slices.ContainsFunc(roles, func(role string) bool { return slices.Contains(me.roles[role], privilege) })
 }
 
-// rolesAt are the roles that lines of just this path give to some: there, or below it.
+// rolesAt returns the roles that entries on exactly this path grant to the principals. Unless there
+// is set, only propagating entries count.
 func (me *caller) rolesAt(path string, there bool, whom []string) []string {
 	var roles []string
 	for _, line := range me.lines {
@@ -105,7 +106,7 @@ func (me *caller) rolesAt(path string, there bool, whom []string) []string {
 	return roles
 }
 
-// keepWay refuses a change after which the provider lacks what it takes to undo it.
+// keepWay rejects a change that would take from the provider the privilege it needs to revert it.
 func keepWay(ctx context.Context, c *objects.Change, at, privilege string, change func(me *caller)) {
 	me, known := callerOf(ctx, c.Client)
 	if !known || !me.holds(at, privilege) {
@@ -121,7 +122,7 @@ func addLockout(c *objects.Change, why string) {
 	c.Diags.AddError("This change of access control would lock the provider out", why+" Grant it other permissions in a separate apply first, or apply this change with other credentials.")
 }
 
-// cannotSignIn reports whether a user or a token is planned to be shut out.
+// cannotSignIn reports whether a user or token is planned to be disabled or expired.
 func cannotSignIn(plan settings.Document) bool {
 	expires, err := time.Parse(time.RFC3339, plan.Text("expires_at"))
 	return settings.IsFalse(plan.Values["enabled"]) || err == nil && expires.Before(time.Now())

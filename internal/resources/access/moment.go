@@ -12,15 +12,15 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// moment is a time, of which PVE has the seconds since 1970, and 0 for never.
+// moment is an RFC 3339 time that PVE stores as Unix time, with 0 for never.
 var moment = momentForm{settings.Text{Validators: []validator.String{validators.Time()}}}
 
-// never is what holds where no time is set.
+// never is the value of an expiry time that is not set.
 var never = types.StringValue("")
 
 type momentForm struct{ settings.Text }
 
-// Parse reads PVE's number.
+// Parse converts Unix time to RFC 3339.
 func (momentForm) Parse(text string) (attr.Value, error) {
 	seconds, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || seconds == 0 {
@@ -29,7 +29,7 @@ func (momentForm) Parse(text string) (attr.Value, error) {
 	return types.StringValue(time.Unix(seconds, 0).UTC().Format(time.RFC3339)), nil
 }
 
-// Print writes PVE's number.
+// Print converts RFC 3339 to Unix time.
 func (momentForm) Print(value attr.Value) string {
 	at, err := time.Parse(time.RFC3339, settings.TextOf(value))
 	if err != nil {
@@ -38,5 +38,5 @@ func (momentForm) Print(value attr.Value) string {
 	return strconv.FormatInt(at.Unix(), 10)
 }
 
-// Same reports whether two values mean one time.
+// Same reports whether two values are the same instant.
 func (f momentForm) Same(a, b attr.Value) bool { return f.Print(a) == f.Print(b) }

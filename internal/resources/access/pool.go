@@ -34,7 +34,7 @@ var pool = objects.Kind{
 	Check: checkPool, Deletion: objects.Deletion{UsedBy: membersOfPool},
 }
 
-// checkPool refuses a new name that PVE 9 does not take.
+// checkPool rejects a new name that PVE 9 does not accept.
 func checkPool(ctx context.Context, c *objects.Change) {
 	name := c.Plan.Text("name")
 	c.Client.View.Expect("pool", name)
@@ -43,11 +43,11 @@ func checkPool(ctx context.Context, c *objects.Change) {
 		return
 	}
 	if version, err := c.Client.Cluster.Version(ctx); err == nil && version.AtLeast(9, 0) {
-		c.Diags.AddAttributeError(path.Root("name"), "Invalid name of a pool", "From Proxmox VE 9 on the name of a new pool has to begin with a letter.")
+		c.Diags.AddAttributeError(path.Root("name"), "Invalid pool name", "In Proxmox VE 9 and later, the name of a new pool must start with a letter.")
 	}
 }
 
-// membersOfPool are the guests, storages and pools in a pool, as far as the token sees them.
+// membersOfPool returns the guests, storages and nested pools of a pool that the token can see.
 func membersOfPool(ctx context.Context, c *objects.Change) ([]string, error) {
 	name := c.State.Text("name")
 	found, err := c.Client.Objects.Read(ctx, "/pools?{poolid}", map[string]string{"poolid": name}, nil)

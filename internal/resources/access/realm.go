@@ -23,10 +23,11 @@ var realm = objects.Kind{
 		Settings: []settings.Setting{
 			{
 				Name: "name", Key: "realm", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
-				Form: settings.Text{Formats: []settings.Format{settings.AtMost(32)}, Validators: []validator.String{validators.RealmName()}}, Doc: "The realm's name, which follows the @ of its users.",
+				Form: settings.Text{Formats: []settings.Format{settings.AtMost(32)}, Validators: []validator.String{validators.RealmName()}}, Doc: "The realm's name, which is the part after the `@` in user ids.",
 			},
 			{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: rows.Formatted(settings.Comment, settings.AtMost(4096)), Doc: "The description shown in the login dialog."},
-			{Name: "default", Key: "default", Place: settings.Whole{}, Absent: types.BoolValue(false), Form: settings.Boolean{}, Doc: "Whether the login dialog preselects this realm instead of any other."},
+			{Name: "default", Key: "default", Place: settings.Whole{}, Absent: types.BoolValue(false), Form: settings.Boolean{}, Doc: "Whether the login dialog preselects this realm. Only one " +
+				"realm can be the default."},
 		},
 		Groups: []*settings.Group{
 			{Name: "openid", Doc: "An OpenID Connect provider.", Settings: []settings.Setting{
@@ -41,7 +42,7 @@ var realm = objects.Kind{
 				},
 				realmText("scopes", "scopes", "The scopes to request, separated by spaces. Defaults to `email profile`."),
 				realmText("groups_claim", "groups-claim", "The claim that names the user's groups.", realmShort, settings.Matching(`[\w.-]+`, "a name of ASCII letters, digits, dots, hyphens and underscores")),
-				realmFlag("query_userinfo", "query-userinfo", true, "Whether the provider's userinfo endpoint is asked for claims, too."),
+				realmFlag("query_userinfo", "query-userinfo", true, "Whether to also query the OpenID provider's userinfo endpoint for claims."),
 				realmFlag("autocreate", "autocreate", false, "Whether users are created at their first login."),
 				realmFlag("groups_autocreate", "groups-autocreate", false, "Whether the groups in `groups_claim` are created at login."),
 				realmFlag("groups_overwrite", "groups-overwrite", false, "Whether a login replaces the user's groups with those in `groups_claim`."),
@@ -57,14 +58,14 @@ var realm = objects.Kind{
 	},
 }
 
-// directory are the settings that LDAP and Active Directory have in common.
+// directory has the settings that LDAP and Active Directory share.
 var directory = []settings.Setting{
 	realmNeeds("server", "server1", "The server's name or address.", rows.HostAddress),
 	realmText("fallback_server", "server2", "The server to use if the first does not respond.", rows.HostAddress),
-	{Name: "port", Key: "port", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 65535}, Doc: "The server's port. Defaults to that of the mode."},
+	{Name: "port", Key: "port", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 65535}, Doc: "The server's port. Defaults to the standard port of `mode`."},
 	{
 		Name: "mode", Key: "mode", Place: settings.Whole{}, Absent: types.StringValue("ldap"), Form: settings.Choice("ldap", "ldaps", "ldap+starttls"),
-		Doc: "`ldap`, which is not encrypted, `ldaps` or `ldap+starttls`.",
+		Doc: "The protocol: `ldap` (not encrypted), `ldaps` or `ldap+starttls`.",
 	},
 	realmFlag("verify", "verify", false, "Whether the server's certificate is verified."),
 	realmText("bind_dn", "bind_dn", "The DN with which Proxmox VE binds to the directory.", realmShort),
@@ -77,7 +78,7 @@ var directory = []settings.Setting{
 	realmFlag("case_sensitive", "case-sensitive", true, "Whether user names are case-sensitive."),
 }
 
-// realmValue is how PVE stores the texts of a realm, which it hands on as bytes.
+// realmValue is how PVE stores the texts of a realm: as raw bytes on one line.
 const realmValue = settings.OneLine | settings.Bytes
 
 var realmShort = settings.AtMost(256)
@@ -104,7 +105,7 @@ func realmVersion(of string) settings.Setting {
 	return settings.Setting{Name: of + "_version", Source: settings.Local, Form: settings.Integer{}, Doc: "Change it to send `" + of + "` again."}
 }
 
-// checkRealmDeletion keeps the realm of the provider's own user.
+// checkRealmDeletion rejects deleting the realm of the provider's own user.
 func checkRealmDeletion(_ context.Context, c *objects.Change) {
 	me, _ := c.Client.Caller()
 	if strings.HasSuffix(me, "@"+c.State.Text("name")) {

@@ -35,11 +35,11 @@ var role = objects.Kind{
 	}},
 }
 
-// rolesPath is the list of all roles, which anybody may read.
+// rolesPath lists all roles. Reading it needs no privilege.
 const rolesPath = "/access/roles"
 
-// seenRole brings a role that was read by itself into the form of the list: PVE tells its
-// privileges as keys then.
+// seenRole converts a single role to the form of the list. For a single role PVE returns each
+// privilege as a key.
 func seenRole(role proxmox.Object) {
 	if _, listed := role["privs"]; listed {
 		return
@@ -53,14 +53,16 @@ func seenRole(role proxmox.Object) {
 	role["privs"] = strings.Join(held, ",")
 }
 
-// checkRoleDeletion names the ACL entries that go with a role, and keeps the provider's own.
+// checkRoleDeletion warns of the ACL entries that are deleted with a role, and rejects a lockout of
+// the provider.
 func checkRoleDeletion(ctx context.Context, c *objects.Change) {
 	name := c.State.Text("name")
 	inuse.WarnOfACLEntries(ctx, c, "role "+name, func(line proxmox.Object) bool { return line["role"] == name })
 	keepWay(ctx, c, "/access", "Sys.Modify", func(me *caller) { me.roles[name] = nil })
 }
 
-// checkRole names privileges that this version of PVE does not know.
+// checkRole rejects a lockout of the provider, and privileges that this version of PVE does not
+// have.
 func checkRole(ctx context.Context, c *objects.Change) {
 	was, is := c.State.Text("name"), c.Plan.Text("name")
 	wanted := c.Plan.List("privileges")
@@ -70,12 +72,12 @@ func checkRole(ctx context.Context, c *objects.Change) {
 	known, err := rolesOf(ctx, c.Client)
 	unknown := slices.DeleteFunc(wanted, func(each string) bool { return each == "" || slices.Contains(known["Administrator"], each) })
 	if err == nil && len(unknown) > 0 {
-		c.Diags.AddAttributeError(path.Root("privileges"), "This version of Proxmox VE does not know all of the privileges",
+		c.Diags.AddAttributeError(path.Root("privileges"), "Invalid role: this version of Proxmox VE does not know all of its privileges",
 			fmt.Sprintf("It has no %s. These privileges exist: %s.", strings.Join(unknown, ", "), strings.Join(known["Administrator"], ", ")))
 	}
 }
 
-// rolesOf are the privileges of each role.
+// rolesOf returns the privileges of each role.
 func rolesOf(ctx context.Context, client *proxmox.Client) (map[string][]string, error) {
 	all, err := client.View.List(ctx, rolesPath, nil, nil)
 	roles := make(map[string][]string, len(all))

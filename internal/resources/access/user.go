@@ -66,7 +66,7 @@ const (
 	userPath  = usersPath + "/{userid}"
 )
 
-// withTokens has the list of users tell their groups and tokens.
+// withTokens makes the list of users include their groups and tokens.
 var withTokens = url.Values{"full": {"1"}}
 
 var (
@@ -75,7 +75,8 @@ var (
 	userID   = settings.Text{Stored: inuse.UserIDs, Formats: []settings.Format{inuse.UserIDBytes, settings.AtMost(64)}, Validators: []validator.String{validators.UserID()}}
 )
 
-// keepRoot refuses to delete root@pam. PVE makes no exception for it, and adds it again bare.
+// keepRoot rejects deleting root@pam. PVE would delete it like any user, and recreate it without
+// its settings.
 func keepRoot(_ context.Context, c *objects.Change) {
 	if c.State.Text("user_id") == "root@pam" {
 		c.Diags.AddError("Cannot delete user root@pam: it would lose its second factors and API tokens",
@@ -84,7 +85,8 @@ func keepRoot(_ context.Context, c *objects.Change) {
 	}
 }
 
-// checkUserDeletion keeps the provider's own user, and names the ACL entries that go with another.
+// checkUserDeletion rejects deleting the provider's own user. For another user it warns of the ACL
+// entries that are deleted too.
 func checkUserDeletion(ctx context.Context, c *objects.Change) {
 	id := c.State.Text("user_id")
 	if me, _ := c.Client.Caller(); c.Diags.HasError() {
@@ -101,7 +103,7 @@ func checkUserDeletion(ctx context.Context, c *objects.Change) {
 	})
 }
 
-// checkUser refuses what PVE would, and keeps the provider from shutting itself out.
+// checkUser rejects what PVE would reject at apply, and a lockout of the provider.
 func checkUser(ctx context.Context, c *objects.Change) {
 	id := c.Plan.Text("user_id")
 	if strings.ContainsAny(id, ",;") && !rows.IsEmptySet(c.Plan.Values["groups"]) {
@@ -124,28 +126,28 @@ func checkUser(ctx context.Context, c *objects.Change) {
 	checkPassword(c)
 }
 
-// checkPassword refuses another password where PVE takes none from the provider.
+// checkPassword rejects a password change that PVE does not accept from the provider's credentials.
 func checkPassword(c *objects.Change) {
 	was := c.State.Text("user_id")
 	before, after := c.State.Values["password_wo_version"], c.Plan.Values["password_wo_version"]
 	if c.Client.IsRoot() || !settings.IsKnown(after) || settings.IsSame(before, after) {
-		return // Who says no version any more asks for no other password.
+		return // Removing the version does not request a new password.
 	}
 	const why = "Proxmox VE accepts a password change only from root@pam logged in with a password, and from no API token. "
 	if settings.IsNull(before) {
-		c.Diags.AddAttributeWarning(path.Root("password_wo"), "The password of a user stays as it is", why+"The configured one is treated as the one that "+was+" has already.")
+		c.Diags.AddAttributeWarning(path.Root("password_wo"), "password_wo is not sent: the password of the existing user stays as it is", why+"The provider assumes that "+was+" already has the configured password.")
 		return
 	}
 	c.Diags.AddAttributeError(path.Root("password_wo_version"), "The password of "+was+" cannot be changed by this provider", why+
-		fmt.Sprintf("Set it on a node (pveum passwd %s) and leave password_wo_version as it was, or have the provider log in as root@pam with a password.", was))
+		fmt.Sprintf("Set it on a node (pveum passwd %s) and revert password_wo_version, or let the provider log in as root@pam with a password.", was))
 }
 
-// changePassword sets the password of a user who is there.
+// changePassword sets the password of an existing user.
 func changePassword(ctx context.Context, client *proxmox.Client, names map[string]string, params url.Values) error {
 	password := url.Values{"password": params["password"]}
 	params.Del("password")
 	if password["password"] == nil || !client.IsRoot() {
-		return nil // The plan has warned.
+		return nil // The plan has warned of this.
 	}
 	set := func() error {
 		_, err := client.Objects.Change(ctx, http.MethodPut, "/access/password?{userid}", names, password)
@@ -153,7 +155,7 @@ func changePassword(ctx context.Context, client *proxmox.Client, names map[strin
 	}
 	err := set()
 	if apierrors.IsLostAnswer(err) {
-		return set() // The same again does no harm, and nobody can look.
+		return set() // Repeating is harmless, and a password cannot be read back.
 	}
 	return err
 }

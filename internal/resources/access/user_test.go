@@ -13,7 +13,7 @@ import (
 func TestUserIDsAreWhateverPVETakes(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
-	// The first stays, and no other id may damage it.
+	// This user stays, and no other id may corrupt it.
 	neighbour := lab.Manage(t, "proxmox_user")
 	objecttest.Settle(t, lab, neighbour, o{"user_id": "müller@pve"})
 	for _, id := range []string{"o'hara@pve", "jürgen@pve", "svc$@pve", "ann_example.org#EXT#@pve", "auth0|123@pve", "a%41?b@pve", "hi!@pve", "日本@pve", "..@pve"} {
@@ -42,8 +42,8 @@ func TestUserIDsThatPVEWouldSplitGetNoRights(t *testing.T) {
 	diagnostics.Single(t, "cannot be in a group")
 }
 
-// costOfUsers takes users with an ACL entry each through their life, and returns the calls and
-// bytes of each phase. As in the CLI, an apply plans each resource again.
+// costOfUsers creates, refreshes and destroys users with one ACL entry each, and returns the calls
+// and bytes of each phase. As in the CLI, an apply plans each resource again.
 func costOfUsers(t *testing.T, n int) (costs map[string]int, summaries map[string]bool) {
 	t.Helper()
 	lab := objecttest.NewLab(t)
@@ -99,7 +99,7 @@ func TestCostOfUsersIsLinear(t *testing.T) {
 	}
 }
 
-// TestACLChangedDuringTheApply has an entry come and go after the run has read the list.
+// TestACLChangedDuringTheApply deletes and recreates an entry after the run has read the list.
 func TestACLChangedDuringTheApply(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)

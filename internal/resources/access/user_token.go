@@ -21,8 +21,8 @@ import (
 
 var userToken = objects.Kind{
 	Name: "user_token", Noun: "token", ID: "{user_id}!{name}",
-	Doc: "Manages an API token of a user.\n\nProxmox VE returns the secret only once, at creation. It is stored in the state, or in `secret_file` instead. " +
-		"An imported token has no secret here until a change of `rotate_when` recreates it.",
+	Doc: "Manages an API token of a user.\n\nProxmox VE returns the secret only once, at creation. It is stored in the state, or in " +
+		"`secret_file` instead. The secret of an imported token is null until a change of `rotate_when` recreates the token.",
 	List: usersPath, Query: withTokens, Parts: tokensOf,
 	Item: tokenPath, CreatePath: tokenPath, In: userPath, Lookup: objects.ItemOnChange, UnsetByEmpty: true,
 	Check: checkToken, KeepResponse: keepSecret, Deletion: objects.Deletion{Warn: checkTokenDeletion},
@@ -50,13 +50,13 @@ var userToken = objects.Kind{
 			Doc: "A file on the machine that runs Terraform, to which the secret is written (mode 0600) instead of the state.",
 		},
 		{Name: "token_id", Key: "full-tokenid", Place: settings.Whole{}, Source: settings.Reported, Kept: true, Form: settings.Text{Stored: inuse.UserIDs}, Doc: "The token's full id, such as `ann@pve!ci`."},
-		{Name: "secret", Key: "value", Place: settings.Whole{}, Source: settings.Reported, Kept: true, Form: settings.Text{Sensitive: true}, Doc: "The secret; null where it is in `secret_file`, or after an import."},
+		{Name: "secret", Key: "value", Place: settings.Whole{}, Source: settings.Reported, Kept: true, Form: settings.Text{Sensitive: true}, Doc: "The token's secret. Null if `secret_file` is set, and after an import."},
 	}},
 }
 
 const tokenPath = userPath + "/token/{tokenid}"
 
-// tokensOf are the tokens of a user in the list, or the one that was read by itself.
+// tokensOf returns the tokens of a user in the list, or the token of a single-token response.
 func tokensOf(user proxmox.Object) []proxmox.Object {
 	tokens := []proxmox.Object{user}
 	if user["tokenid"] == "" {
@@ -69,7 +69,7 @@ func tokensOf(user proxmox.Object) []proxmox.Object {
 	return tokens
 }
 
-// arrangeSecret expects a secret only where a token is made, and none where it goes to a file.
+// arrangeSecret plans the secret as unknown only for a new token without secret_file.
 func arrangeSecret(config, planned, held map[string]attr.Value) {
 	switch {
 	case held != nil:
@@ -79,7 +79,7 @@ func arrangeSecret(config, planned, held map[string]attr.Value) {
 	}
 }
 
-// checkToken refuses what would fail in the apply, and keeps the provider from ending its own token.
+// checkToken rejects what would fail at apply, and a lockout of the provider's own token.
 func checkToken(ctx context.Context, c *objects.Change) {
 	file := c.Plan.Text("secret_file")
 	if _, err := os.Stat(filepath.Dir(file)); file != "" && err != nil {
@@ -106,7 +106,8 @@ func checkToken(ctx context.Context, c *objects.Change) {
 
 func tokenID(token settings.Document) string { return token.Text("user_id") + "!" + token.Text("name") }
 
-// checkTokenDeletion keeps the provider's own token, and names the ACL entries that go with another.
+// checkTokenDeletion rejects deleting the provider's own token. For another token it warns of the
+// ACL entries that are deleted too.
 func checkTokenDeletion(ctx context.Context, c *objects.Change) {
 	token := tokenID(c.State)
 	if _, me := c.Client.Caller(); token == me {
@@ -117,11 +118,11 @@ func checkTokenDeletion(ctx context.Context, c *objects.Change) {
 	inuse.WarnOfACLEntries(ctx, c, "token "+token, func(line proxmox.Object) bool { return line["principal"] == own })
 }
 
-// tokenSecret is what a file holds that a secret was written to.
+// tokenSecret matches the content of a file that keepSecret wrote.
 var tokenSecret = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\n$`)
 
-// holdsSecret reports whether a file is one that keepSecret has written, or none: a token that
-// is made anew writes over its own.
+// holdsSecret reports whether a file may be overwritten: it does not exist, or contains a token
+// secret, as it does when a token is recreated.
 func holdsSecret(file string) bool {
 	content, err := os.ReadFile(file) //nolint:gosec // The user names it.
 	return os.IsNotExist(err) || err == nil && tokenSecret.Match(content)
@@ -137,7 +138,7 @@ func keepSecret(token settings.Document, told proxmox.Object) error {
 		return fmt.Errorf("%s does not contain a token secret, and is not overwritten: recreate the token with another secret_file", file)
 	}
 	if err := os.Remove(file); err != nil && !os.IsNotExist(err) {
-		return fmt.Errorf("write the secret: %w", err) // One that is there keeps its mode.
+		return fmt.Errorf("write the secret: %w", err) // Writing to an existing file would keep its mode.
 	}
 	return os.WriteFile(file, []byte(told["value"]+"\n"), 0o600)
 }

@@ -16,7 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// theCluster identifies what there is once.
+// theCluster is the id of the cluster options, which exist once.
 var theCluster = types.StringValue("cluster")
 
 var clusterOptions = objects.Kind{
@@ -47,7 +47,7 @@ var clusterOptions = objects.Kind{
 		},
 		Groups: []*settings.Group{
 			{Name: "migration", Doc: "How guests are migrated.", Settings: transport("migration", "")},
-			{Name: "replication", Doc: "How volumes are replicated, from PVE 9 on.", Settings: transport("replication", "9.0")},
+			{Name: "replication", Doc: "How volumes are replicated. Needs Proxmox VE 9 or later.", Settings: transport("replication", "9.0")},
 			{Name: "next_id", Doc: "The range from which Proxmox VE suggests VMIDs. The provider uses its own `vmid_range` instead.", Settings: []settings.Setting{
 				property("next-id", "lower", settings.Integer{Least: validators.MinVMID}, "The lowest VMID, inclusive. Defaults to `100`."),
 				property("next-id", "upper", settings.Integer{Least: validators.MinVMID}, "The upper limit, exclusive. Defaults to `1000000`."),
@@ -94,18 +94,18 @@ var (
 	}, `a network such as "10.0.0.0/24"`)
 )
 
-// option is a key of the options.
+// option returns the setting for a plain option.
 func option(key string, form settings.Form, doc string) settings.Setting {
 	return settings.Setting{Name: key, Key: key, Place: settings.Whole{}, Form: form, Doc: doc}
 }
 
-// property is one in the property string of a key.
+// property returns the setting for one property of an option's property string.
 func property(key, name string, form settings.Form, doc string) settings.Setting {
 	return settings.Setting{Name: strings.ReplaceAll(name, "-", "_"), Key: key, Place: settings.Prop{Name: name}, Form: form, Doc: doc}
 }
 
-// transport is how nodes send each other volumes and memory. The network is first: the type
-// that PVE wants beside it is the one that is left out where both go.
+// transport returns the settings of migration or replication. PVE requires a type along with the
+// network. The network comes first, so that the type is dropped when both are removed.
 func transport(key, since string) []settings.Setting {
 	typ := settings.Prop{Name: "type", Off: "secure"}
 	return []settings.Setting{
@@ -117,11 +117,11 @@ func transport(key, since string) []settings.Setting {
 	}
 }
 
-// sendingNetwork is the place of the network. With it goes the type that stands there for its
-// sake alone.
+// sendingNetwork is the place of the network property. Removing it also removes a type that was
+// only added for it.
 type sendingNetwork struct{ settings.Prop }
 
-// Drop takes the network out.
+// Drop removes the network.
 func (p sendingNetwork) Drop(value string) (string, error) {
 	rest, err := p.Prop.Drop(value)
 	if rest == p.Head.Name+"="+p.Head.Off {

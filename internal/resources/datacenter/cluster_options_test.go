@@ -11,7 +11,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestOnlyChosen leaves alone what is not configured, and deletes what is ours.
+// TestOnlyChosen checks that apply and destroy change only the configured options.
 func TestOnlyChosen(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
@@ -54,8 +54,8 @@ func TestOnlyChosen(t *testing.T) {
 	}
 }
 
-// TestNodeSettingsRetryAfterConcurrentChange has another resource change the same file of the
-// node. The fault fails the test unless it fires.
+// TestNodeSettingsRetryAfterConcurrentChange injects the error of a concurrent change to the node's
+// configuration.
 func TestNodeSettingsRetryAfterConcurrentChange(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})

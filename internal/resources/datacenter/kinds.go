@@ -1,5 +1,5 @@
-// Package datacenter has the resources for cluster options, notification targets and matchers,
-// and metric servers. Each is a table that [objects] runs.
+// Package datacenter has the resources for cluster options, notification targets and matchers, and
+// metric servers. Each is an [objects.Kind].
 package datacenter
 
 import "terraform-provider-proxmox/internal/engine/objects"

@@ -42,12 +42,12 @@ var metricServer = objects.Kind{
 				metricText("bucket", "bucket", "The bucket, or the database. Defaults to `proxmox`. For `http` and `https` only."),
 				metricText("organization", "organization", "The organization. Defaults to `proxmox`. For `http` and `https` only."),
 				metricText("api_path_prefix", "api-path-prefix", "A prefix for the API's path, for a server behind a reverse proxy."),
-				{Name: "verify_certificate", Key: "verify-certificate", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Doc: "Whether its certificate is verified."},
+				{Name: "verify_certificate", Key: "verify-certificate", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Doc: "Whether the server's TLS certificate is verified."},
 			}, rows.Secret("token", "token", "The InfluxDB API token")...)},
-			{Name: "opentelemetry", Doc: "An OpenTelemetry collector, from Proxmox VE 9 on.", Settings: []settings.Setting{
+			{Name: "opentelemetry", Doc: "An OpenTelemetry collector. Needs Proxmox VE 9 or later.", Settings: []settings.Setting{
 				{Name: "protocol", Key: "otel-protocol", Place: settings.Whole{}, Form: settings.Choice("http", "https"), Absent: types.StringValue("https"), Doc: "The protocol: `https` or `http`."},
 				{Name: "path", Key: "otel-path", Place: settings.Whole{}, Form: rows.Formatted(settings.OneLine | settings.Bytes), Absent: types.StringValue("/v1/metrics"), Doc: "The path of the collector's endpoint."},
-				{Name: "verify_certificate", Key: "otel-verify-ssl", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Doc: "Whether its certificate is verified."},
+				{Name: "verify_certificate", Key: "otel-verify-ssl", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Doc: "Whether the collector's TLS certificate is verified."},
 			}},
 		},
 	},
@@ -57,13 +57,14 @@ func metricText(name, key, doc string, formats ...settings.Format) settings.Sett
 	return settings.Setting{Name: name, Key: key, Place: settings.Whole{}, Form: rows.Formatted(settings.OneLine|settings.Bytes, formats...), Doc: doc}
 }
 
-// checkMetricServer tells what PVE will do with an OpenTelemetry collector.
+// checkMetricServer checks the version for an OpenTelemetry collector, and warns that PVE tests a
+// disabled one too.
 func checkMetricServer(ctx context.Context, c *objects.Change) {
 	if !settings.IsKnown(c.Plan.Values["opentelemetry"]) {
 		return
 	}
 	if version, err := c.Client.Cluster.Version(ctx); err == nil && !version.AtLeast(9, 0) {
-		c.Diags.AddAttributeError(path.Root("opentelemetry"), "OpenTelemetry needs Proxmox VE 9", "This is "+version.String()+". Use graphite or influxdb, or upgrade the cluster.")
+		c.Diags.AddAttributeError(path.Root("opentelemetry"), "OpenTelemetry needs Proxmox VE 9", "The cluster runs "+version.String()+". Use graphite or influxdb, or upgrade the cluster.")
 	} else if settings.IsFalse(c.Plan.Values["enabled"]) {
 		c.Diags.AddAttributeWarning(path.Root("enabled"), "Proxmox VE connects to a disabled OpenTelemetry collector",
 			"It tests the connection at each creation and update, also with enabled = false. The apply fails if the collector does not respond; to stop sending to one that is down, destroy the resource.")

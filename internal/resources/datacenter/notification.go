@@ -33,27 +33,27 @@ var notificationTarget = objects.Kind{
 		Settings: notificationSettings(),
 		Groups: []*settings.Group{
 			{Name: "gotify", Doc: "A Gotify server.", Settings: slices.Concat(
-				[]settings.Setting{notificationNeeds("server", "server", "Its URL, such as `https://gotify.example.com`.")},
-				notificationSecret("token", "The application's token, which a new target needs"),
+				[]settings.Setting{notificationNeeds("server", "server", "The server's URL, such as `https://gotify.example.com`.")},
+				notificationSecret("token", "The Gotify application token, required for a new target"),
 			)},
-			{Name: "sendmail", Doc: "Mail by the node's own mail server.", Settings: append(recipients(),
+			{Name: "sendmail", Doc: "Sends email through the node's own mail server.", Settings: append(recipients(),
 				notificationText("from", "from-address", "The sender's address. Defaults to `email_from` of the cluster's options."),
 			)},
-			{Name: "smtp", Doc: "Mail by another mail server.", Settings: slices.Concat(recipients(), []settings.Setting{
+			{Name: "smtp", Doc: "Sends email through an SMTP server.", Settings: slices.Concat(recipients(), []settings.Setting{
 				notificationNeeds("server", "server", "Name or address of the server."), notificationNeeds("from", "from-address", "The sender's address."),
 				{Name: "mode", Key: "mode", Place: settings.Whole{}, Form: settings.Choice("insecure", "starttls", "tls"), Absent: types.StringValue("tls"), Doc: "Encryption: `tls`, `starttls` or `insecure`. Defaults to `tls`."},
-				{Name: "port", Key: "port", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 65535}, Doc: "Its port. Defaults to that of the mode."},
+				{Name: "port", Key: "port", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 65535}, Doc: "The server's port. Defaults to the standard port of `mode`."},
 				notificationText("username", "username", "The user to log in as. Defaults to no login."),
 			}, notificationSecret("password", "The user's password"))},
-			{Name: "webhook", Doc: "An HTTP request. `url`, `body` and the values of `headers` are templates.", Settings: webhookSettings},
+			{Name: "webhook", Doc: "Sends an HTTP request. `url`, `body` and the values of `headers` are templates.", Settings: webhookSettings},
 		},
 	},
 }
 
 var webhookSettings = []settings.Setting{
-	notificationNeeds("url", "url", "The URL, in which `{{ url-encode title }}`, `{{ secrets.NAME }}` and the like are replaced.",
+	notificationNeeds("url", "url", "The URL. Placeholders such as `{{ url-encode title }}` and `{{ secrets.NAME }}` are expanded.",
 		settings.Matching(`https?://([A-Za-z0-9.-]+|\[[0-9A-Fa-f:.]+\])(:\d+)?(/.*)?`, "an http or https URL whose host is followed by a slash or by nothing; templates can be used after that slash")),
-	{Name: "method", Key: "method", Place: settings.Whole{}, Source: settings.Required, Form: settings.Choice("post", "put", "get"), Doc: "`post`, `put` or `get`."},
+	{Name: "method", Key: "method", Place: settings.Whole{}, Source: settings.Required, Form: settings.Choice("post", "put", "get"), Doc: "The HTTP method: `post`, `put` or `get`."},
 	{
 		Name: "body", Key: "body", Place: settings.Whole{}, Form: settings.Text{Stored: settings.Base64, Fold: func(body string) string { return body }},
 		Doc: "The body as plain text, in which `{{ title }}`, `{{ message }}`, `{{ severity }}`, `{{ timestamp }}`, `{{ fields.NAME }}` and `{{ secrets.NAME }}` are replaced. " +
@@ -73,7 +73,8 @@ var webhookSettings = []settings.Setting{
 		Form: settings.Pairs{Validators: []validator.Map{
 			mapvalidator.KeysAre(stringvalidator.RegexMatches(regexp.MustCompile(`^[\w.-]+$`), "must consist of ASCII letters, digits, dots, hyphens and underscores")),
 		}},
-		Doc: "Secrets by name, for `{{ secrets.NAME }}`. Write-only: they are in no state and no plan. They are sent with a new target and when `secrets_wo_version` changes; `{}` then deletes all.",
+		Doc: "Secrets by name, for `{{ secrets.NAME }}`. Write-only: they are not stored in the state or the plan. They are sent when " +
+			"the target is created and when `secrets_wo_version` changes. Sending `{}` deletes all.",
 	},
 	{Name: "secrets_wo_version", Source: settings.Local, Form: settings.Integer{}, Doc: "Change it to send `secrets_wo` again."},
 }
@@ -85,15 +86,16 @@ const mostNotificationName, mostNotificationComment = 32, 128
 func notificationSettings() []settings.Setting {
 	return []settings.Setting{
 		{
-			Name: "name", Key: "name", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Doc: "Its name, of at most 32 characters.",
+			Name: "name", Key: "name", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Doc: "The name, at most 32 characters long.",
 			Form: settings.Text{Formats: []settings.Format{settings.AtMost(mostNotificationName)}, Validators: []validator.String{validators.ConfigName()}},
 		},
 		notificationText("comment", "comment", "A comment: one line of at most 128 characters.", settings.AtMost(mostNotificationComment)),
-		{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether it is enabled."},
+		{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Set to `false` to disable it without deleting it."},
 	}
 }
 
-// notificationText is a text in notifications.cfg, which is UTF-8 and takes no control characters.
+// notificationText returns a setting in notifications.cfg, which is UTF-8 and allows no control
+// characters.
 func notificationText(name, key, doc string, formats ...settings.Format) settings.Setting {
 	return settings.Setting{Name: name, Key: key, Place: settings.Whole{}, Form: rows.Formatted(settings.OneLine, append(formats, settings.NoControl)...), Doc: doc}
 }
@@ -110,25 +112,26 @@ func notificationSecret(key, doc string) []settings.Setting {
 	return both
 }
 
-// recipients are the settings of both kinds of mail.
+// recipients returns the settings that sendmail and SMTP share.
 func recipients() []settings.Setting {
 	recipient := settings.Matching(`.{2,64}`, "from 2 to 64 characters long in each element")
 	return []settings.Setting{
 		several("to", "mailto", "The recipients' addresses. Set this, `to_users` or both.", recipient,
 			settings.Matching(`[\pL\w+~.-]+(@[A-Za-z0-9.-]+)?`, "a set of email addresses or local user names")),
-		several("to_users", "mailto-user", "Users of Proxmox VE who receive it, at the addresses that they have there.", recipient,
+		several("to_users", "mailto-user", "Proxmox VE users to notify, at the email addresses of their accounts.", recipient,
 			settings.Matching(`[^\s:/]+@[A-Za-z][\w.-]+`, `a set of users with their realm, such as "root@pam"`)),
 		notificationText("author", "author", "The sender's name. Defaults to `Proxmox VE`."),
 	}
 }
 
-// several are a set of texts, for each of which PVE takes the parameter once.
+// several returns a set of strings whose parameter is repeated for each element.
 func several(name, key, doc string, formats ...settings.Format) settings.Setting {
 	spelling := trimmedList("\n", "\n").As(settings.OneLine, append(formats, settings.NoControl)...)
 	return settings.Setting{Name: name, Key: key, Place: settings.Whole{}, Doc: doc, Form: settings.TextSet{Spelling: spelling}}
 }
 
-// trimmedList is a list whose items PVE trims. It is read sorted, without duplicates and blanks.
+// trimmedList returns the spelling of a list whose items PVE trims. It is parsed into sorted,
+// unique, non-empty items.
 func trimmedList(written, accepted string) settings.ListSpelling {
 	spelling := settings.Separated(written, accepted)
 	spelling.Split = func(text string) ([]string, error) {
@@ -144,7 +147,8 @@ func trimmedList(written, accepted string) settings.ListSpelling {
 	return spelling
 }
 
-// seeTarget shows a body that PVE stores but cannot decode, so that the plan repairs it.
+// seeTarget marks a body that PVE stores but cannot decode, so that the plan shows a diff that
+// repairs it.
 func seeTarget(target proxmox.Object) {
 	if _, usable := codec.FromBase64(target["body"]); !usable {
 		target["body"] = codec.ToBase64("(not in base64, so that nothing is delivered) " + target["body"])
@@ -160,7 +164,7 @@ func sendTarget(_ context.Context, _ *proxmox.Client, params url.Values) error {
 	return nil
 }
 
-// checkTarget refuses a target that lacks what PVE demands.
+// checkTarget rejects a target that lacks a setting which PVE requires.
 func checkTarget(_ context.Context, c *objects.Change) {
 	for _, kind := range []string{"sendmail", "smtp"} {
 		if mail := settings.Fields(c.Plan.Values[kind]); mail != nil && rows.IsEmptySet(mail["to"]) && rows.IsEmptySet(mail["to_users"]) {
@@ -173,7 +177,8 @@ func checkTarget(_ context.Context, c *objects.Change) {
 	}
 }
 
-// matchersOfTarget are the matchers that send to a target. A built-in one is only reset.
+// matchersOfTarget returns the matchers that send to a target. Deleting a built-in target only
+// resets it, so it has none.
 func matchersOfTarget(ctx context.Context, c *objects.Change) ([]string, error) {
 	target, err := c.Current(ctx)
 	if err != nil || strings.HasSuffix(target["origin"], "builtin") {

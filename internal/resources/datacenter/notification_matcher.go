@@ -33,9 +33,9 @@ var notificationMatcher = objects.Kind{
 			Name: "match_severities", Key: "match-severity", Place: settings.Whole{},
 			Form: settings.TextSet{Spelling: severityList.As(settings.OneLine,
 				settings.Matching(`info|notice|warning|error|unknown`, "a set of info, notice, warning, error and unknown"))},
-			Doc: "The severities that match, of `info`, `notice`, `warning`, `error` and `unknown`. Together they are one condition: any of them matches.",
+			Doc: "The severities to match: `info`, `notice`, `warning`, `error` or `unknown`. The set is one condition, which matches any of them.",
 		},
-		several("match_calendars", "match-calendar", "Times of the day or the week, such as `mon..fri 8-17`. Each is a condition of its own.",
+		several("match_calendars", "match-calendar", "Time windows, such as `mon..fri 8-17`. Each is a separate condition.",
 			settings.Matching(`[A-Za-z,. ]*\d+(:\d+)? *- *\d+(:\d+)?`, `a set of times such as "8:00-17:00" or "mon..fri 8-17"`)),
 		settings.Setting{Name: "mode", Key: "mode", Place: settings.Whole{}, Form: settings.Choice("all", "any"), Absent: types.StringValue("all"), Doc: "Whether `all` or `any` of the conditions have to match. Defaults to `all`."},
 		settings.Setting{Name: "invert", Key: "invert-match", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether the notifications that do not match are sent instead. Defaults to `false`."},
@@ -61,8 +61,8 @@ func matchFields() settings.Setting {
 	return rows.WithForm(s, form)
 }
 
-// seeMatcher reads the severities that do match. PVE may have several directives, and in the
-// mode all a notification has to be in each of them.
+// seeMatcher reduces the severities to those that really match. PVE may have several directives,
+// and in the mode "all" a severity must be in each of them.
 func seeMatcher(matcher proxmox.Object) {
 	directives := strings.Split(matcher["match-severity"], "\n")
 	matching, _ := severityList.Split(matcher["match-severity"])
@@ -82,7 +82,7 @@ func sendMatcher(_ context.Context, _ *proxmox.Client, params url.Values) error 
 	return nil
 }
 
-// checkMatcher warns of conditions that read as alternatives, and all have to match.
+// checkMatcher warns of conditions that look like alternatives but must all match.
 func checkMatcher(_ context.Context, c *objects.Change) {
 	if mode := c.Plan.Values["mode"]; !c.Plan.Exists() || mode.IsUnknown() || settings.TextOf(mode) == "any" {
 		return
@@ -90,14 +90,15 @@ func checkMatcher(_ context.Context, c *objects.Change) {
 	const summary = "All conditions of a notification matcher have to match"
 	if len(c.Plan.List("match_calendars")) > 1 {
 		c.Diags.AddAttributeWarning(path.Root("match_calendars"), summary,
-			`A notification matches only in a time that is in every element of match_calendars. For alternatives set mode = "any", or use a matcher for each.`)
+			"A notification matches only at a time that is in every element of match_calendars. For alternatives set mode = \"any\", or "+
+				"use one matcher for each.")
 	}
 	exact := map[string]bool{}
 	for _, condition := range c.Plan.List("match_fields") {
 		field, _, _ := strings.Cut(condition, "=")
 		if exact[field] {
 			c.Diags.AddAttributeWarning(path.Root("match_fields"), summary,
-				"Two elements are about "+field+", and a field has one value. For alternatives list them in one element: \""+field+"=a,b\".")
+				"Two elements test "+field+", but a field has only one value. For alternatives list them in one element: \""+field+"=a,b\".")
 		}
 		exact[field] = strings.HasPrefix(field, "exact:")
 	}

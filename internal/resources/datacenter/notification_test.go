@@ -46,8 +46,8 @@ func TestWebhookSendsBodyHeadersAndSecretsInBase64(t *testing.T) {
 	}
 }
 
-// TestWebhookOfEarlierRelease repairs a body in plain text, and leaves alone one that the
-// configuration encodes itself and headers that were added by hand.
+// TestWebhookOfEarlierRelease repairs a body stored as plain text. It keeps a body that the
+// configuration encodes itself, and headers that were added manually.
 func TestWebhookOfEarlierRelease(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)

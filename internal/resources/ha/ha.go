@@ -77,14 +77,14 @@ var haGroup = objects.Kind{
 
 var (
 	affinities = []string{"positive", "negative"}
-	// haKind is what stands before the id of a guest in HA, as in "vm:110".
+	// haKind matches the prefix of an HA resource id, as in "vm:110".
 	haKind = regexp.MustCompile(`\b(vm|ct):`)
 )
 
-// ruleComment is how PVE stores the comment of a rule, unlike all others.
+// ruleComment is the encoding of a rule's comment, which differs from that of other objects.
 const ruleComment = settings.Percent | settings.NotZero
 
-// seeRule brings a rule into the form in which it is sent.
+// seeRule converts a rule to the form in which it is sent.
 func seeRule(rule proxmox.Object) {
 	rule["resources"], rule["comment"] = haKind.ReplaceAllString(rule["resources"], ""), ruleComment.Encode(rule["comment"])
 }
@@ -96,7 +96,7 @@ func checkHAGroup(_ context.Context, c *objects.Change) {
 	}
 }
 
-// guestsOfHAGroup are the guests under HA that are in a group.
+// guestsOfHAGroup returns the HA-managed guests in a group.
 func guestsOfHAGroup(ctx context.Context, c *objects.Change) ([]string, error) {
 	resources, err := c.Client.View.List(ctx, "/cluster/ha/resources", nil, nil)
 	var guests []string
@@ -122,7 +122,7 @@ func haNodes(doc string) settings.Setting {
 	}
 }
 
-// arrangeRule plans the type of a rule, which makes another one of it.
+// arrangeRule plans the type of a rule, whose change forces replacement.
 func arrangeRule(config, planned, _ map[string]attr.Value) {
 	planned["type"] = types.StringValue("resource-affinity")
 	if !settings.IsNull(config["nodes"]) {
@@ -130,8 +130,8 @@ func arrangeRule(config, planned, _ map[string]attr.Value) {
 	}
 }
 
-// sendRule says the type of a new rule, and of each guest what it is: PVE wants both. It
-// would leave a rule disabled that is sent disable=0.
+// sendRule adds the type of a new rule and the "vm:" or "ct:" prefix of each guest, which PVE
+// requires. It enables a rule by deleting "disable", because PVE ignores disable=0.
 func sendRule(ctx context.Context, client *proxmox.Client, params url.Values) error {
 	enables := params.Get("disable") == "0"
 	if enables {
@@ -164,7 +164,7 @@ func sendRule(ctx context.Context, client *proxmox.Client, params url.Values) er
 	return nil
 }
 
-// checkRule refuses what PVE would.
+// checkRule rejects affinity rules that PVE would reject at apply.
 func checkRule(_ context.Context, c *objects.Change) {
 	guests, known := c.Plan.Values["guests"].(types.Set)
 	if !known || settings.IsNull(c.Plan.Values["affinity"]) {

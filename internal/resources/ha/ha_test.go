@@ -10,7 +10,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestHAPlans refuses what PVE would, and makes another rule where the type changes.
+// TestHAPlans rejects invalid rules, and expects a change of type to force replacement.
 func TestHAPlans(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
@@ -44,7 +44,7 @@ func TestHAPlans(t *testing.T) {
 	diagnostics.Single(t, "has no HA rules", "Use proxmox_ha_group")
 }
 
-// TestChangedTogether changes several rules at once, which have one digest.
+// TestChangedTogether updates several rules concurrently, which share one digest.
 func TestChangedTogether(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})

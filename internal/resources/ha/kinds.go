@@ -1,5 +1,4 @@
-// Package ha has the resources for HA rules and HA groups. Each is a table that [objects]
-// runs.
+// Package ha has the resources for HA rules and HA groups. Each is an [objects.Kind].
 package ha
 
 import "terraform-provider-proxmox/internal/engine/objects"

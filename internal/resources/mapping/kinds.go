@@ -1,5 +1,4 @@
-// Package mapping has the resources for PCI, USB and directory mappings. Each is a table that
-// [objects] runs.
+// Package mapping has the resources for PCI, USB and directory mappings. Each is an [objects.Kind].
 package mapping
 
 import "terraform-provider-proxmox/internal/engine/objects"

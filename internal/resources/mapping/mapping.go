@@ -17,8 +17,8 @@ import (
 
 const pciMappingsPath = "/cluster/mapping/pci"
 
-// Mappings give devices of the nodes one name, so that a guest can have them on each node.
-// PVE wants all of their devices again with each change.
+// A mapping gives devices on several nodes one name, so that a guest can use them on any of these
+// nodes. PVE requires the whole device list in each update.
 var (
 	pciMapping = objects.Kind{
 		Name: "pci_mapping", Noun: "PCI mapping", ID: "{name}",
@@ -28,14 +28,17 @@ var (
 		List: pciMappingsPath, Item: pciMappingsPath + "/{id}", HasDigest: true, Always: []string{"map"}, RepeatedKeys: []string{"map"},
 		Decode: seeDevices, Check: checkPCIMapping, Inspect: verifyPCIMapping, Deletion: objects.Deletion{Warn: pciUse.warnOfDeletion},
 		Settings: settings.Group{Settings: append(mappingSettings("devices", "The devices.",
-			rows.Checked(part("path", "path", "Its address, such as `0000:01:00.0`, or `0000:01:00` for all of its functions."),
+			rows.Checked(part("path", "path", "The PCI address, such as `0000:01:00.0`, or `0000:01:00` for all functions of the device."),
 				settings.Matching(pciAddress+`(;`+pciAddress+`)*`, "a PCI address with its domain, in lower case, such as 0000:01:00.0")),
-			deviceID("id", "id", true, "Vendor and device, as `lspci -n` shows them: `10de:2204`."),
-			deviceID("subsystem_id", "subsystem-id", false, "Vendor and device of the subsystem, as `lspci -nv` shows them. Required if the device has them, as nearly all do."),
-			settings.Setting{Name: "iommu_group", Place: settings.Prop{Name: "iommugroup"}, Form: settings.Integer{}, Doc: "Its IOMMU group. Required if it is in one, as every device is that can be passed through."},
+			deviceID("id", "id", true, "The vendor and device id, as `lspci -n` shows them: `10de:2204`."),
+			deviceID("subsystem_id", "subsystem-id", false, "The subsystem's vendor and device id, as `lspci -nv` shows them. Required "+
+				"if the device has them, as nearly all do."),
+			settings.Setting{Name: "iommu_group", Place: settings.Prop{Name: "iommugroup"}, Form: settings.Integer{}, Doc: "The device's IOMMU group. Required if it is in one, which " +
+				"every device that can be passed through is."},
 		), settings.Setting{
 			Name: "mediated", Key: "mdev", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			Doc: "Whether the devices are split into mediated devices. It must be `true` exactly if they can be. Defaults to `false`.",
+			Doc: "Whether the devices are split into mediated devices (mdev). Must be `true` if they support that, and `false` " +
+				"otherwise. Defaults to `false`.",
 		})},
 	}
 	usbMapping = objects.Kind{
@@ -44,7 +47,7 @@ var (
 		List: "/cluster/mapping/usb", Item: "/cluster/mapping/usb/{id}", HasDigest: true, Always: []string{"map"}, RepeatedKeys: []string{"map"},
 		Decode: seeDevices, Check: usbUse.check, Deletion: objects.Deletion{Warn: usbUse.warnOfDeletion},
 		Settings: settings.Group{Settings: mappingSettings("devices", "The devices, at most one for each node.",
-			deviceID("id", "id", true, "Vendor and device, as `lsusb` shows them: `1a86:7523`."),
+			deviceID("id", "id", true, "The vendor and device id, as `lsusb` shows them: `1a86:7523`."),
 			rows.Checked(rows.Optional("path", "path", "The USB port, such as `1-2`, to tell identical devices apart."), settings.Matching(`\d+-\d+(\.\d+)*`, "a bus and a port, such as 1-2 or 1-2.3")),
 		)},
 	}
@@ -54,16 +57,16 @@ var (
 		List: "/cluster/mapping/dir", Item: "/cluster/mapping/dir/{id}", HasDigest: true, Always: []string{"map"}, RepeatedKeys: []string{"map"},
 		Check: directoryUse.check, Deletion: objects.Deletion{Warn: directoryUse.warnOfDeletion},
 		Settings: settings.Group{Settings: mappingSettings("directories", "The directories, at most one for each node.",
-			rows.Checked(part("path", "path", "Its path, which has to exist."), settings.Matching(`/[^;,=()](.*\S)?`, "an absolute path other than / that does not end with whitespace")),
+			rows.Checked(part("path", "path", "The path of the directory, which must exist on the node."), settings.Matching(`/[^;,=()](.*\S)?`, "an absolute path other than / that does not end with whitespace")),
 		)},
 	}
 )
 
 const pciAddress = `[a-f0-9]{4,}:[a-f0-9]{2}:[a-f0-9]{2}(\.[a-f0-9])?`
 
-// mappingSettings are those of a mapping of some things, which each node has.
+// mappingSettings returns the settings of a mapping whose entries are in the named attribute.
 func mappingSettings(name, doc string, of ...settings.Setting) []settings.Setting {
-	node := part("node", "node", "The node that has it.")
+	node := part("node", "node", "The node that this entry applies to.")
 	node.Form = settings.Text{Validators: []validator.String{validators.NodeName()}}
 	return []settings.Setting{
 		{
@@ -75,7 +78,7 @@ func mappingSettings(name, doc string, of ...settings.Setting) []settings.Settin
 	}
 }
 
-// part is a required property of one thing.
+// part returns a required property of a mapping entry.
 func part(name, property, doc string) settings.Setting {
 	s := rows.Optional(name, property, doc)
 	s.Source = settings.Required
@@ -84,21 +87,21 @@ func part(name, property, doc string) settings.Setting {
 
 var hexadecimalID = stringvalidator.RegexMatches(regexp.MustCompile(`^[0-9a-fA-F]{4}:[0-9a-fA-F]{4}$`), "must be two numbers of four hexadecimal digits, such as 10de:2204")
 
-// deviceID is the property of a vendor and a device.
+// deviceID returns a property of the form vendor:device.
 func deviceID(name, property string, isRequired bool, doc string) settings.Setting {
 	s := rows.Optional(name, property, doc)
 	if isRequired {
 		s.Source = settings.Required
 	}
-	// PVE accepts capitals, and compares them with the device's id, which has none.
+	// PVE accepts upper case, but compares it with the device's id in lower case.
 	s.Form = rows.Normalized{Text: settings.Text{Validators: []validator.String{hexadecimalID}}, Normalize: strings.ToLower}
 	return s
 }
 
 var capitalID = regexp.MustCompile(`(?m)(^|,)(subsystem-)?id=[0-9a-f:]*[A-F][0-9a-fA-F:]*`)
 
-// seeDevices reads an id in capitals as none, since it matches no device: the next apply
-// writes it in lower case.
+// seeDevices drops an id in upper case, which matches no device, so that the next apply writes it
+// in lower case.
 func seeDevices(mapping proxmox.Object) {
 	lines := strings.Split(capitalID.ReplaceAllString(mapping["map"], ""), "\n")
 	for i, line := range lines {

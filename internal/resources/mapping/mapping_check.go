@@ -20,13 +20,13 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// mappingUse says how VMs name a kind of mapping.
+// mappingUse describes how VMs refer to a kind of mapping.
 type mappingUse struct {
-	// noun is what messages call one, attribute the set of its entries.
+	// noun names the kind in messages; attribute is the set of its entries.
 	noun, attribute string
 	slot            string
 	property        settings.Prop
-	// onePerNode is set where a node can have a single entry.
+	// onePerNode is set if a node can have only one entry.
 	onePerNode bool
 }
 
@@ -36,7 +36,7 @@ var (
 	directoryUse = mappingUse{noun: "directory mapping", attribute: "directories", slot: "virtiofs", property: settings.Prop{Name: "dirid", Bare: true}, onePerNode: true}
 )
 
-// entries are the devices or directories of a mapping.
+// entries returns the devices or directories of a mapping.
 func (m mappingUse) entries(d settings.Document) []map[string]attr.Value {
 	set, _ := d.Values[m.attribute].(types.Set)
 	var entries []map[string]attr.Value
@@ -46,7 +46,7 @@ func (m mappingUse) entries(d settings.Document) []map[string]attr.Value {
 	return entries
 }
 
-// nodes are those of the entries, sorted; "" is one that is not known yet.
+// nodes returns the sorted nodes of the entries, with "" for an unknown value.
 func (m mappingUse) nodes(d settings.Document) []string {
 	var nodes []string
 	for _, entry := range m.entries(d) {
@@ -60,18 +60,19 @@ func (m mappingUse) byGuests(name string) inuse.GuestUse {
 	return inuse.GuestUse{Slot: m.slot, Property: m.property, Names: []string{name}}
 }
 
-// warnOfDeletion names the VMs that do not start without the mapping.
+// warnOfDeletion warns of the VMs that cannot start without the mapping.
 func (m mappingUse) warnOfDeletion(ctx context.Context, c *objects.Change) {
 	name := c.State.Text("name")
 	m.byGuests(name).Warn(ctx, c, "Deleting a mapping that guests use", m.noun+" "+name, "They do not start without it."+inuse.MoveGuestsFirst(c))
 }
 
-// check refuses two entries where a node can have one, and warns of VMs on nodes that lose theirs.
+// check rejects two entries for one node where only one is allowed, and warns of VMs on nodes that
+// lose their entry.
 func (m mappingUse) check(ctx context.Context, c *objects.Change) {
 	after := m.nodes(c.Plan)
 	for i, node := range after {
 		if m.onePerNode && i > 0 && node != "" && node == after[i-1] {
-			c.Diags.AddAttributeError(path.Root(m.attribute), "A mapping has two entries for one node", fmt.Sprintf("A %s can have one for node %s. Create a mapping for each.", m.noun, node))
+			c.Diags.AddAttributeError(path.Root(m.attribute), "A mapping has two entries for one node", fmt.Sprintf("A %s can have only one entry for node %s. Create a separate mapping for each.", m.noun, node))
 		}
 	}
 	dropped := slices.DeleteFunc(m.nodes(c.State), func(node string) bool { return slices.Contains(after, node) })
@@ -80,11 +81,11 @@ func (m mappingUse) check(ctx context.Context, c *objects.Change) {
 	}
 	use := m.byGuests(c.State.Text("name"))
 	use.OnNode = func(node string) bool { return slices.Contains(dropped, node) }
-	use.Warn(ctx, c, "Removing a mapping from nodes where it is in use", m.noun+" "+c.State.Text("name"), "They do not start on the nodes that are left out. Migrate them first.")
+	use.Warn(ctx, c, "Removing a mapping from nodes where it is in use", m.noun+" "+c.State.Text("name"), "They cannot start on the removed nodes. Migrate them first.")
 }
 
-// checkPCIMapping compares the devices with those of the nodes. PVE creates a mapping unchecked,
-// and refuses to start a VM unless each property is as the device has it.
+// checkPCIMapping compares the entries with the nodes' devices. PVE creates a mapping without
+// checking it, but starts a VM only if every property matches the device.
 func checkPCIMapping(ctx context.Context, c *objects.Change) {
 	pciUse.check(ctx, c)
 	mediated := c.Plan.Values["mediated"]
@@ -98,12 +99,12 @@ func checkPCIMapping(ctx context.Context, c *objects.Change) {
 		}
 		devices, err := c.Client.View.List(ctx, "/nodes/{node}/hardware/pci", map[string]string{"node": node}, url.Values{"pci-class-blacklist": {""}})
 		if err != nil {
-			continue // That takes Sys.Audit on /. The check after the apply does not.
+			continue // Listing hardware needs Sys.Audit on /. The check after the apply does not.
 		}
 		address, _, _ := strings.Cut(paths, ";")
 		at := slices.IndexFunc(devices, func(device proxmox.Object) bool { return device["id"] == address || device["id"] == address+".0" })
 		if at < 0 {
-			c.Diags.AddAttributeWarning(path.Root("devices"), "A PCI mapping names a device that is not there",
+			c.Diags.AddAttributeWarning(path.Root("devices"), "A PCI mapping names a device that does not exist",
 				fmt.Sprintf("Node %s has no device %s, so no VM starts with it there. `lspci -Dn` on the node lists the addresses.", node, address))
 			continue
 		}
@@ -114,7 +115,7 @@ func checkPCIMapping(ctx context.Context, c *objects.Change) {
 	}
 }
 
-// pciFixes are the assignments that make an entry match a device.
+// pciFixes returns the assignments that make an entry match a device.
 func pciFixes(entry map[string]attr.Value, mediated attr.Value, device proxmox.Object) []string {
 	id := func(prefix string) string {
 		if device[prefix+"vendor"] == "" || device[prefix+"device"] == "" {
@@ -131,7 +132,7 @@ func pciFixes(entry map[string]attr.Value, mediated attr.Value, device proxmox.O
 		}
 	}
 	if can := device["mdev"] == "1"; !rows.IsUnknown(mediated) && settings.IsTrue(mediated) != can {
-		fixes = append(fixes, fmt.Sprintf("mediated = %t (beside devices)", can))
+		fixes = append(fixes, fmt.Sprintf("mediated = %t (on the resource, not in devices)", can))
 	}
 	return fixes
 }
@@ -141,8 +142,8 @@ func isOnline(ctx context.Context, client *proxmox.Client, name string) bool {
 	return slices.ContainsFunc(nodes, func(node proxmox.Node) bool { return node.Node == name && node.Online() })
 }
 
-// verifyPCIMapping reports what the nodes themselves find wrong with a mapping: after it was
-// written, and at each refresh, since a new kernel or another slot changes what a device reports.
+// verifyPCIMapping reports the problems that the nodes themselves find with a mapping. It runs
+// after each write and refresh, because a new kernel or another slot changes what a device reports.
 func verifyPCIMapping(ctx context.Context, c *objects.Change) {
 	name := c.State.Text("name")
 	for _, node := range slices.Compact(pciUse.nodes(c.State)) {
@@ -156,8 +157,8 @@ func verifyPCIMapping(ctx context.Context, c *objects.Change) {
 			continue
 		}
 		for _, check := range proxmox.Inner(all[at]["checks"]) {
-			c.Diags.AddWarning("No VM can start with a PCI mapping", fmt.Sprintf("Node %[1]s reports of mapping %[2]s: %[3]s\n\n"+
-				"Set id, subsystem_id, iommu_group and mediated to what `pvesh get /nodes/%[1]s/hardware/pci` shows for the device.", node, name, strings.TrimSpace(check["message"])))
+			c.Diags.AddWarning("No VM can start with a PCI mapping", fmt.Sprintf("Node %[1]s reports this for mapping %[2]s: %[3]s\n\nSet id, "+
+				"subsystem_id, iommu_group and mediated to what `pvesh get /nodes/%[1]s/hardware/pci` shows for the device.", node, name, strings.TrimSpace(check["message"])))
 		}
 	}
 }

@@ -27,7 +27,7 @@ func TestPCIMappingMatchesDevice(t *testing.T) {
 	objecttest.PlanOf(t, lab, object, gpuMapping(o{"path": "02:00.0"})).Errors().Single(t, "with its domain")
 	objecttest.PlanOf(t, lab, object, gpuMapping(o{"path": "0000:7f:00.0"})).Warnings().Single(t, "has no device 0000:7f:00.0")
 
-	// A token that may not list the hardware hears it from the node.
+	// A token that may not list the hardware gets the node's own check after the apply.
 	lab.Restrict(t, map[string]string{"/mapping/pci": "Mapping.Modify"})
 	const complaint = "missing expected property 'iommugroup'"
 	object.Apply(t, bare).Single(t, "No VM can start", complaint)

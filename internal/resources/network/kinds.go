@@ -1,5 +1,4 @@
-// Package network has the resources for a node's network interfaces. Each is a table that
-// [objects] runs.
+// Package network has the resource for a node's network interfaces, an [objects.Kind].
 package network
 
 import "terraform-provider-proxmox/internal/engine/objects"

@@ -20,24 +20,24 @@ import (
 const (
 	networkPath   = "/nodes/{node}/network"
 	interfacePath = networkPath + "/{iface}"
-	// upTime is how long an interface may take to come up once the node has applied it.
+	// upTime is how long an interface may take to come up after the node has applied it.
 	upTime = 20 * time.Second
-	// backTime is how long it may take to take a change back, whatever has become of the apply.
+	// backTime is the timeout for reverting a change, independent of the apply's own.
 	backTime = 2 * time.Minute
 )
 
-// wiring is the change of one interface, from the look before to the look after.
+// wiring is one change of an interface, from the first read to the final check.
 type wiring struct {
 	client *proxmox.Client
 	names  map[string]string
-	// before is the node's network when nothing was changed yet.
+	// before is the node's network configuration before the change.
 	before proxmox.NetworkConfig
 	// sent is set once something was written.
 	sent bool
 }
 
-// writeInterface writes an interface, has the node apply that, and takes it back where it
-// fails. Without parameters it applies what a run has written that was killed then.
+// writeInterface writes an interface, applies the node's network configuration, and reverts the
+// change if that fails. Without parameters it applies what a killed run left pending.
 func writeInterface(ctx context.Context, client *proxmox.Client, plan settings.Document, _ proxmox.Object, params url.Values) error {
 	w, end, err := beginWiring(ctx, client, plan)
 	if err != nil {
@@ -63,8 +63,8 @@ func writeInterface(ctx context.Context, client *proxmox.Client, plan settings.D
 	return w.apply(ctx)
 }
 
-// deleteInterface deletes an interface, has the node apply that, and takes it back where it
-// fails.
+// deleteInterface deletes an interface, applies the node's network configuration, and reverts the
+// change if that fails.
 func deleteInterface(ctx context.Context, client *proxmox.Client, state settings.Document) error {
 	w, end, err := beginWiring(ctx, client, state)
 	if err != nil {
@@ -77,8 +77,8 @@ func deleteInterface(ctx context.Context, client *proxmox.Client, state settings
 	return w.apply(ctx)
 }
 
-// beginWiring waits for other changes of the node's network by this provider, and refuses
-// to go on where those of others wait.
+// beginWiring waits for this provider's other changes of the node's network, and fails if others
+// have pending changes.
 func beginWiring(ctx context.Context, client *proxmox.Client, d settings.Document) (w *wiring, end func(), err error) {
 	w = &wiring{client: client, names: map[string]string{"node": d.Text("node"), "iface": d.Text("name")}}
 	end, err = takeNetwork(ctx, client, d.Text("node"))
@@ -96,8 +96,8 @@ func beginWiring(ctx context.Context, client *proxmox.Client, d settings.Documen
 	return w, end, nil
 }
 
-// wired are the nodes whose network is being changed, each with who does so: Proxmox VE
-// keeps all that waits on a node in one file.
+// wired has one lock for each client and node, because Proxmox VE keeps all pending changes of a
+// node in one file.
 var wired sync.Map
 
 type wiredNode struct {
@@ -116,7 +116,7 @@ func takeNetwork(ctx context.Context, client *proxmox.Client, node string) (end 
 	}
 }
 
-// refuseOthers refuses to apply what others have written, or may have.
+// refuseOthers returns an error if pending changes are, or may be, by someone else.
 func (w *wiring) refuseOthers() error {
 	name := w.names["iface"]
 	changes, ours := pendingChanges(w.before), beneath(w.before, name)
@@ -138,8 +138,8 @@ func (w *wiring) refuseOthers() error {
 	return nil
 }
 
-// send makes a call about the interface. Where its answer was lost, a look tells whether it
-// has arrived.
+// send sends a request for the interface. After a lost response it reads the pending changes to see
+// whether the request arrived.
 func (w *wiring) send(ctx context.Context, method string, params url.Values) error {
 	path := proxmox.ObjectPath(interfacePath)
 	if method == http.MethodPost {
@@ -157,8 +157,8 @@ func (w *wiring) send(ctx context.Context, method string, params url.Values) err
 	return errors.Join(err, lookErr)
 }
 
-// whole are the parameters of a change with what Proxmox VE forgets otherwise: a call
-// without an address leaves the interface without one.
+// whole adds the current values that Proxmox VE would otherwise drop: an update without an address
+// removes the address.
 func (w *wiring) whole(was proxmox.Object, params url.Values) url.Values {
 	deleted := strings.Split(params.Get("delete"), ",")
 	for _, key := range []string{"type", "cidr", "cidr6", "gateway", "gateway6", "autostart"} {
@@ -176,7 +176,7 @@ func (w *wiring) whole(was proxmox.Object, params url.Values) url.Values {
 	return params
 }
 
-// typeNamed is Proxmox VE's name of a type.
+// typeNamed returns Proxmox VE's name of an interface type.
 func typeNamed(known string) string {
 	for name, each := range interfaceTypes {
 		if each == known {
@@ -186,7 +186,7 @@ func typeNamed(known string) string {
 	return known
 }
 
-// apply has the node apply what waits, and looks whether the interface is up.
+// apply applies the node's pending changes and waits until the interface is up.
 func (w *wiring) apply(ctx context.Context) error {
 	err := w.reload(ctx)
 	if err == nil {
@@ -195,7 +195,7 @@ func (w *wiring) apply(ctx context.Context) error {
 	if err == nil || !w.sent {
 		return err
 	}
-	// The time may be up, and still this has to be taken back.
+	// The change must be reverted even if the apply has timed out.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), backTime)
 	defer cancel()
 	if backErr := w.takeBack(ctx); backErr != nil {
@@ -205,7 +205,7 @@ func (w *wiring) apply(ctx context.Context) error {
 	return fmt.Errorf("%w\n\nThe change of %s was reverted", err, w.names["iface"])
 }
 
-// reload has the node apply what waits. It is asked again where the call did not arrive.
+// reload applies the node's pending changes. It resends a request that did not arrive.
 func (w *wiring) reload(ctx context.Context) error {
 	for {
 		_, err := w.client.Objects.Change(ctx, http.MethodPut, networkPath, map[string]string{"node": w.names["node"]}, nil)
@@ -222,7 +222,7 @@ func (w *wiring) reload(ctx context.Context) error {
 	}
 }
 
-// waitUntilUp waits until nothing waits any more, and the interface is up if it is to be.
+// waitUntilUp waits until no changes are pending, and an interface with autostart is up.
 func (w *wiring) waitUntilUp(ctx context.Context) error {
 	short, cancel := context.WithTimeout(ctx, upTime)
 	defer cancel()
@@ -242,12 +242,12 @@ func (w *wiring) waitUntilUp(ctx context.Context) error {
 		return true, lacks
 	})
 	if err != nil && lacks != nil && ctx.Err() == nil {
-		return lacks // That the time is up for this look says nothing.
+		return lacks // More useful than the timeout of this wait.
 	}
 	return err
 }
 
-// takeBack makes the interface what it was. What the node has not applied yet needs no apply.
+// takeBack reverts the interface. Changes that are still pending are discarded without a reload.
 func (w *wiring) takeBack(ctx context.Context) error {
 	now, err := w.client.Nodes.NetworkConfig(ctx, w.names["node"])
 	if err != nil {
@@ -274,11 +274,11 @@ func (w *wiring) takeBack(ctx context.Context) error {
 	return w.reload(ctx)
 }
 
-// writtenKeys are those of an interface that Proxmox VE takes; the others follow from them.
+// writtenKeys are the keys of an interface that Proxmox VE accepts; it derives the others.
 var writtenKeys = strings.Fields("autostart bond-primary bond_mode bond_xmit_hash_policy bridge_ports bridge_vids bridge_vlan_aware cidr cidr6 comments " +
 	"comments6 gateway gateway6 mtu ovs_bonds ovs_bridge ovs_options ovs_ports ovs_tag slaves type vlan-id vlan-raw-device")
 
-// written are the parameters that make an interface what it was.
+// written returns the parameters that restore an interface to an earlier configuration.
 func written(was, is proxmox.Object) url.Values {
 	params := url.Values{}
 	var deleted []string
@@ -295,7 +295,7 @@ func written(was, is proxmox.Object) url.Values {
 	return params
 }
 
-// beneath are an interface and all that it is on.
+// beneath returns an interface and all interfaces below it, such as its ports and their members.
 func beneath(network proxmox.NetworkConfig, name string) map[string]bool {
 	found := map[string]bool{name: true}
 	for range network.Interfaces {

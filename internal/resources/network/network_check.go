@@ -18,7 +18,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// checkInterface refuses what Proxmox VE would reject or drop, and what would cut the node off.
+// checkInterface rejects settings that Proxmox VE would reject or drop, and changes that would cut
+// the node off.
 func checkInterface(ctx context.Context, c *objects.Change) {
 	if !c.Plan.Exists() {
 		return
@@ -45,13 +46,13 @@ func checkInterface(ctx context.Context, c *objects.Change) {
 	}
 }
 
-// PVE tells most types of interfaces by their names when it reads the file.
+// PVE derives most interface types from the name when it reads the file.
 var (
 	bondName = regexp.MustCompile(`^bond\d+$`)
 	cardName = regexp.MustCompile(`^(eth\d+|en.+|ib.+)$`)
 )
 
-// checkInterfaceName refuses a name under which PVE would read the interface as another type.
+// checkInterfaceName rejects a name under which PVE would read the interface as another type.
 func checkInterfaceName(c *objects.Change) {
 	name := c.Plan.Text("name")
 	is := func(kind string) bool { return settings.IsKnown(c.Plan.Values[kind]) }
@@ -82,7 +83,7 @@ func checkInterfaceName(c *objects.Change) {
 	}
 }
 
-// vlanInName is what Proxmox VE takes from the name of a VLAN.
+// vlanInName returns the parent interface and id that Proxmox VE derives from a VLAN's name.
 func vlanInName(name string) map[string]string {
 	if on, id, dotted := strings.Cut(name, "."); dotted {
 		return map[string]string{"interface": on, "id": id}
@@ -119,19 +120,19 @@ func checkBond(c *objects.Change) {
 	}
 }
 
-// ovsOwnOptions are the options of Open vSwitch that PVE takes out of a port's options, by
-// the attribute that sets them.
+// ovsOwnOptions maps the Open vSwitch options that PVE removes from a port's options to the
+// attribute that sets them.
 var ovsOwnOptions = map[string]map[string]string{
 	"ovs_port": {"tag": "vlan"},
 	"ovs_bond": {"tag": "vlan", "bond_mode": "mode", "lacp": "mode"},
 }
 
-// checkOVSPort refuses what PVE does not keep of a port or a bond of Open vSwitch.
+// checkOVSPort rejects settings of an Open vSwitch port or bond that PVE does not keep.
 func checkOVSPort(c *objects.Change) {
 	for kind, own := range ovsOwnOptions {
 		port := settings.Fields(c.Plan.Values[kind])
 		if port != nil && settings.IsFalse(c.Plan.Values["autostart"]) {
-			c.Diags.AddAttributeError(path.Root("autostart"), "A port of Open vSwitch starts with its bridge", "Proxmox VE ignores autostart = false for an "+kind+". Remove it.")
+			c.Diags.AddAttributeError(path.Root("autostart"), "Invalid autostart: an Open vSwitch port starts with its bridge", "Proxmox VE ignores autostart = false for an "+kind+". Remove it.")
 		}
 		seen := map[string]bool{}
 		for word := range strings.FieldsSeq(settings.TextOf(port["options"])) {
@@ -152,11 +153,11 @@ func checkOVSPort(c *objects.Change) {
 	}
 }
 
-// checkNeighbours compares a planned interface with the others of its node.
+// checkNeighbours compares a planned interface with the node's other interfaces.
 func checkNeighbours(c *objects.Change, network proxmox.NetworkConfig) {
 	for _, port := range settings.ItemsOf(settings.Fields(c.Plan.Values["ovs_bridge"])["ports"]) {
 		if joinsItself(network.Interface(port)) {
-			c.Diags.AddAttributeError(path.Root("ovs_bridge").AtName("ports"), "Not a physical port",
+			c.Diags.AddAttributeError(path.Root("ovs_bridge").AtName("ports"), "Invalid bridge port: not a physical port",
 				port+" is an ovs_bond or an ovs_port, which names its bridge itself. Remove it from ports.")
 		}
 	}
@@ -167,7 +168,8 @@ func checkNeighbours(c *objects.Change, network proxmox.NetworkConfig) {
 		for _, other := range network.Interfaces {
 			if name := other["iface"]; other[key] != "" && name != c.Plan.Text("name") && name != c.State.Text("name") {
 				c.Diags.AddAttributeWarning(path.Root(group).AtName("gateway"), "The node has a default gateway already",
-					name+" has one, and Proxmox VE rejects a second. Leave this one out, or remove that one first (depends_on orders the two within one run).")
+					name+" has one, and Proxmox VE rejects a second. Omit this gateway, or remove the other first (depends_on orders "+
+						"the two within one run).")
 			}
 		}
 	}
@@ -175,11 +177,12 @@ func checkNeighbours(c *objects.Change, network proxmox.NetworkConfig) {
 
 var interfaceDeletion = objects.Deletion{
 	Refuse: refuseLockoutByDeletion, AllowedBy: "allow_lockout", Warn: warnOfBridgeUsers, UsedBy: interfacesOn,
-	Remedy: "Give the new interface another name and set `lifecycle { create_before_destroy = true }`, or replace what is on it in the same run (replace_triggered_by). " +
-		"A port and a default gateway can belong to one interface only, so move those in an apply of their own.",
+	Remedy: "Give the new interface another name and set `lifecycle { create_before_destroy = true }`, or replace the interfaces that " +
+		"use it in the same run (replace_triggered_by). A port and a default gateway can belong to one interface only, so move " +
+		"those in a separate apply.",
 }
 
-// interfacesOn names the interfaces that PVE cannot write without the one that is deleted.
+// interfacesOn returns the interfaces that depend on the one that is deleted.
 func interfacesOn(ctx context.Context, c *objects.Change) ([]string, error) {
 	network, err := c.Client.View.NetworkConfig(ctx, c.State.Text("node"))
 	var users []string
@@ -192,7 +195,8 @@ func interfacesOn(ctx context.Context, c *objects.Change) ([]string, error) {
 	return users, err
 }
 
-// warnOfBridgeUsers names what is attached to a bridge that PVE deletes all the same.
+// warnOfBridgeUsers warns of what is attached to a bridge, which PVE deletes even when it is in
+// use.
 func warnOfBridgeUsers(ctx context.Context, c *objects.Change) {
 	if c.Diags.HasError() || settings.IsNull(c.State.Values["bridge"]) && settings.IsNull(c.State.Values["ovs_bridge"]) {
 		return
@@ -211,7 +215,7 @@ func warnOfBridgeUsers(ctx context.Context, c *objects.Change) {
 	if len(zones) > 0 {
 		c.Diags.AddWarning(summary, fmt.Sprintf("The %s is used by %s. Their VNets stop working on this node. Move them to another bridge first.", bridge, objects.Listed(zones)))
 	}
-	network, _ := c.Client.View.NetworkConfig(ctx, node) // The refresh has read the same.
+	network, _ := c.Client.View.NetworkConfig(ctx, node) // Cached by the refresh.
 	if joined := joinedPorts(network, name); len(joined) > 0 {
 		c.Diags.AddWarning(summary, fmt.Sprintf("The %s has the bonds and ports %s. Proxmox VE erases their settings and addresses with it. "+
 			"Destroy them first, or replace them in the same run (replace_triggered_by).", bridge, objects.Listed(joined)))

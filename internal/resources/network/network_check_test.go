@@ -11,7 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// labWithCards has the unused network cards eth1 and eth2.
+// labWithCards returns a lab with the unused network cards eth1 and eth2.
 func labWithCards(t *testing.T) *protocol.Lab {
 	t.Helper()
 	lab := objecttest.NewLab(t)
@@ -65,7 +65,8 @@ func TestOVSBridgePorts(t *testing.T) {
 	objecttest.PlanOf(t, lab, bridge, nil).Single(t, "Deleting a bridge that is in use", "mgmt")
 }
 
-// TestInterfaceWrittenNotApplied leaves changes as a run does that is killed before the reload.
+// TestInterfaceWrittenNotApplied starts from the pending changes of a run that was killed before
+// the reload.
 func TestInterfaceWrittenNotApplied(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)

@@ -54,7 +54,8 @@ var networkInterface = objects.Kind{
 			},
 			{
 				Name: "allow_lockout", Source: settings.Local, Form: settings.Boolean{},
-				Doc: "Allows a change that may cut the provider off from the node or take down one of its corosync links. Before a destroy, apply it first.",
+				Doc: "Allows a change that may cut the provider off from the node or take down one of its corosync links. To destroy " +
+					"such an interface, first set this to `true` and apply.",
 			},
 			{
 				Name: "apply_waiting", Source: settings.Local, Form: settings.Boolean{},
@@ -110,17 +111,18 @@ var networkInterface = objects.Kind{
 					},
 					{
 						Name: "id", Key: "vlan-id", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Integer{Least: 1, Most: 4094},
-						Doc: "The VLAN id. Defaults to the one in the name, as in `eno1.20` or `vlan20`.",
+						Doc: "The VLAN id. It must match the one in a name such as `eno1.20` or `vlan20`.",
 					},
 				},
 			},
 			{
 				Name: "ovs_bridge", Doc: "An Open vSwitch bridge. The node needs the package `openvswitch-switch`.",
 				Settings: []settings.Setting{
-					portsSetting("ports", "ovs_ports", "The bridge's physical ports. An `ovs_bond` or `ovs_port` joins by its own `bridge`."),
+					portsSetting("ports", "ovs_ports", "The bridge's physical ports. An `ovs_bond` or `ovs_port` is added through its "+
+						"own `bridge` attribute instead."),
 					{
 						Name: "options", Key: "ovs_options", Place: settings.Whole{}, Form: settings.Text{Stored: settings.Comment | settings.ASCII, Validators: ovsOptionsLength},
-						Doc: "Further options of Open vSwitch, as `ovs-vsctl` takes them.",
+						Doc: "Additional Open vSwitch options, in the syntax of `ovs-vsctl`.",
 					},
 				},
 			},
@@ -139,12 +141,12 @@ var networkInterface = objects.Kind{
 			},
 			{Name: "ovs_port", Doc: "An internal port of the node on an Open vSwitch bridge (OVS IntPort).", Settings: []settings.Setting{ovsBridge, ovsTag, ovsOptions}},
 		},
-		// What is planned is always applied.
+		// An apply always activates the configuration.
 		Arrange: func(_, planned, _ map[string]attr.Value) { planned["applied"] = types.BoolValue(true) },
 	},
 }
 
-// interfaceName is what Proxmox VE takes and Linux, too.
+// interfaceName matches the names that both Proxmox VE and Linux accept.
 var interfaceName = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9_]{1,14}(\.\d{1,4})?$`)
 
 var (
@@ -153,18 +155,18 @@ var (
 		Doc: "The Open vSwitch bridge that it belongs to.",
 	}
 	ovsTag = settings.Setting{Name: "vlan", Key: "ovs_tag", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 4094}, Doc: "The VLAN tag."}
-	// ovsOptions are those of a port or a bond, which PVE returns in any order.
+	// ovsOptions are the options of a port or bond, which PVE returns in any order.
 	ovsOptions = settings.Setting{
 		Name: "options", Key: "ovs_options", Place: settings.Whole{},
 		Form: settings.Text{Stored: settings.OneLine | settings.ASCII, Fold: sortWords, Validators: ovsOptionsLength},
-		Doc:  "Further options of Open vSwitch, each as `key=value`, with blanks between them. Their order makes no difference.",
+		Doc:  "Additional Open vSwitch options as `key=value`, separated by spaces. Their order causes no diff.",
 	}
 	ovsOptionsLength = []validator.String{stringvalidator.LengthAtMost(1024)}
 	// otherInterface is the name of an interface that another one refers to.
 	otherInterface = settings.Text{Stored: settings.OneLine, Formats: []settings.Format{rows.InterfaceFormat}, Validators: []validator.String{rows.NotBlank}}
 )
 
-// vlanRange is a VLAN of a bridge, or a range of them.
+// vlanRange accepts a VLAN id or a range of ids.
 var vlanRange = settings.Accepting(func(text string) bool {
 	from, to, isRange := strings.Cut(text, "-")
 	first, _ := strconv.Atoi(from)
@@ -175,7 +177,7 @@ var vlanRange = settings.Accepting(func(text string) bool {
 // presenceFlag is a flag that PVE treats as true whenever it is sent, so that false is never sent.
 type presenceFlag struct{ settings.Boolean }
 
-// Print writes PVE's text.
+// Print returns "" for false.
 func (f presenceFlag) Print(value attr.Value) string {
 	if !settings.IsTrue(value) {
 		return ""
@@ -185,7 +187,7 @@ func (f presenceFlag) Print(value attr.Value) string {
 
 func sortWords(text string) string { return strings.Join(slices.Sorted(strings.FieldsSeq(text)), " ") }
 
-// trimLines is a comment as the file keeps it: no line ends with whitespace.
+// trimLines normalizes a comment as the file stores it: without trailing whitespace on any line.
 func trimLines(text string) string {
 	lines := strings.Split(strings.TrimSpace(text), "\n")
 	for i, line := range lines {
@@ -214,12 +216,12 @@ func addressGroup(name, suffix, example string, address, gateway validator.Strin
 	}
 }
 
-// interfaceTypes are Proxmox VE's names of the types.
+// interfaceTypes maps Proxmox VE's names of the types to the provider's.
 var interfaceTypes = map[string]string{
 	"bridge": "bridge", "bond": "bond", "vlan": "vlan", "OVSBridge": "ovs-bridge", "OVSBond": "ovs-bond", "OVSIntPort": "ovs-port",
 }
 
-// readInterfaces lists the interfaces of a node, or of all that are online.
+// readInterfaces lists the interfaces of a node, or of all online nodes.
 func readInterfaces(ctx context.Context, client *proxmox.Client, names map[string]string, refresh bool) ([]proxmox.Object, error) {
 	return objects.OfNodes(ctx, client, names, func(node string) ([]proxmox.Object, error) {
 		read := client.Nodes.NetworkConfig
@@ -236,13 +238,13 @@ func readInterfaces(ctx context.Context, client *proxmox.Client, names map[strin
 	})
 }
 
-// seeInterface is an interface with the keys of the settings.
+// seeInterface converts an interface to the keys of the settings.
 func seeInterface(network proxmox.NetworkConfig, pending []pendingChange, each proxmox.Object) proxmox.Object {
 	seen := maps.Clone(each)
 	if known := interfaceTypes[each["type"]]; known != "" {
 		seen["type"] = known
 	}
-	seen["comments"] = strings.TrimSuffix(each["comments"], "\n") // PVE ends it with one.
+	seen["comments"] = strings.TrimSuffix(each["comments"], "\n") // PVE appends a newline.
 	if seen["autostart"] == "" {
 		seen["autostart"] = "0"
 	}
@@ -257,17 +259,17 @@ func seeInterface(network proxmox.NetworkConfig, pending []pendingChange, each p
 	return seen
 }
 
-// isDown reports whether an interface is not up that should be.
+// isDown reports whether an interface with autostart is not up.
 func isDown(each proxmox.Object) bool { return each["autostart"] == "1" && each["active"] != "1" }
 
-// joinsItself reports whether an interface is a bond or an internal port of Open vSwitch. PVE
-// gives physical ports the key ovs_bridge too.
+// joinsItself reports whether an interface is an Open vSwitch bond or internal port, which names
+// its bridge itself. PVE gives physical ports the key ovs_bridge too.
 func joinsItself(each proxmox.Object) bool {
 	return each["ovs_type"] == "OVSBond" || each["ovs_type"] == "OVSIntPort"
 }
 
-// joinedPorts are the ports of a bridge of Open vSwitch that name it themselves. PVE lists
-// them with the others.
+// joinedPorts returns the bonds and internal ports of an Open vSwitch bridge. PVE lists them along
+// with the physical ports.
 func joinedPorts(network proxmox.NetworkConfig, bridge string) []string {
 	var joined []string
 	for _, each := range network.Interfaces {

@@ -11,7 +11,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestNetworkTypes makes one interface of each type upon the others, and changes it.
+// TestNetworkTypes creates and updates one interface of each type, stacked on each other.
 func TestNetworkTypes(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
@@ -36,7 +36,8 @@ func TestNetworkTypes(t *testing.T) {
 	}
 }
 
-// TestNetworkLockout refuses in the plan what would cut the provider off, and only that.
+// TestNetworkLockout expects the plan to reject exactly the changes that would cut the provider
+// off.
 func TestNetworkLockout(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
@@ -57,7 +58,7 @@ func TestNetworkLockout(t *testing.T) {
 	}
 }
 
-// TestDHCP refuses to change an interface that would lose its address by that.
+// TestDHCP rejects a change that would remove an interface's DHCP address.
 func TestDHCP(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
@@ -76,7 +77,7 @@ func TestDHCP(t *testing.T) {
 	diagnostics.Single(t, "vmbr9 would lose its DHCP address", "DHCP")
 }
 
-// TestNetworkWaiting leaves alone what others have written and not applied.
+// TestNetworkWaiting does not apply the pending changes of others.
 func TestNetworkWaiting(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
@@ -88,7 +89,7 @@ func TestNetworkWaiting(t *testing.T) {
 	}
 	lab.NextRun(t)
 	objecttest.Settle(t, lab, object, objecttest.With(objecttest.NetworkCourse.Config, o{"apply_waiting": true}))
-	// What a run has written that was killed then, the next one applies.
+	// The next run applies what a killed run left pending.
 	objecttest.Call{Method: http.MethodPut, Path: objecttest.NetworkPath + "/vmbr7", Params: byhand.Params{"type": "bridge", "autostart": 1, "comments": "Guests", "bridge_vlan_aware": 1, "mtu": 1400}}.Send(t, lab)
 	lab.NextRun(t)
 	object.Refresh(t)
@@ -99,7 +100,7 @@ func TestNetworkWaiting(t *testing.T) {
 	objecttest.Settle(t, lab, object, objecttest.With(objecttest.NetworkCourse.Config, o{"mtu": 1400, "apply_waiting": true}))
 }
 
-// TestNetworkFails takes back what the node fails to apply.
+// TestNetworkFails reverts a change that the node fails to apply.
 func TestNetworkFails(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)

@@ -15,15 +15,16 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// harmless attributes of an interface have no part in what goes over it.
+// harmless lists the attributes that do not affect an interface's traffic.
 var harmless = []string{"comment", "allow_lockout", "apply_waiting", "applied", "timeouts"}
 
-// refuseLockoutByChange refuses a creation or an update that may cut the node off.
+// refuseLockoutByChange rejects a create or update that may cut the node off.
 func refuseLockoutByChange(ctx context.Context, c *objects.Change, network proxmox.NetworkConfig) {
 	if was := network.Interface(c.State.Text("name")); was != nil && !c.Deletes && losesAddress(c, was) {
 		c.Diags.AddAttributeError(path.Root("name"), was["iface"]+" would lose its DHCP address",
-			"The API of Proxmox VE supports only static addresses, and any change removes DHCP from the interface. "+
-				"Give it a static address here, leave it as it is, or change it in /etc/network/interfaces on the node. If it needs none, set allow_lockout = true.")
+			"The Proxmox VE API supports only static addresses, and any change removes DHCP from the interface. Configure a static "+
+				"address, leave the interface unchanged, or edit /etc/network/interfaces on the node. If it needs no address, set "+
+				"allow_lockout = true.")
 		return
 	}
 	node := c.Plan.Text("node")
@@ -35,13 +36,13 @@ func refuseLockoutByChange(ctx context.Context, c *objects.Change, network proxm
 	had := portsOf(c.State)
 	for _, port := range portsOf(c.Plan) {
 		if link, is := vital[port]; is && !slices.Contains(had, port) {
-			link.refuse(c, node, "It takes "+port+": ")
+			link.refuse(c, node, "The interface would take over port "+port+": ")
 			return
 		}
 	}
 }
 
-// refuseLockoutByDeletion refuses to destroy or replace an interface that the node depends on.
+// refuseLockoutByDeletion rejects destroying or replacing an interface that the node depends on.
 func refuseLockoutByDeletion(ctx context.Context, c *objects.Change) {
 	node := c.State.Text("node")
 	network, err := c.Client.View.NetworkConfig(ctx, node)
@@ -54,7 +55,8 @@ func refuseLockoutByDeletion(ctx context.Context, c *objects.Change) {
 	}
 }
 
-// losesAddress reports whether a change takes an address away that nobody has configured here.
+// losesAddress reports whether a change removes an address that comes from DHCP or
+// autoconfiguration.
 func losesAddress(c *objects.Change, was proxmox.Object) bool {
 	if !changesWiring(c) && settings.IsSame(c.Plan.Values["comment"], c.State.Values["comment"]) {
 		return false
@@ -63,25 +65,27 @@ func losesAddress(c *objects.Change, was proxmox.Object) bool {
 	return gets(was["method"]) && settings.IsNull(c.Plan.Values["ipv4"]) || gets(was["method6"]) && settings.IsNull(c.Plan.Values["ipv6"])
 }
 
-// lifeline is why a node depends on an interface.
+// lifeline is the reason why a node depends on an interface.
 type lifeline struct {
 	why string
-	// corosync is set where the node needs it for its quorum, and the provider does not.
+	// corosync is set if the node needs the interface for quorum, rather than for the provider's
+	// connection.
 	corosync bool
 }
 
 func (l lifeline) refuse(c *objects.Change, node, lead string) {
-	summary, remedy := "This may cut the provider off from node "+node, "Make the change where you have other access to the node, such as at its console. If something else keeps it reachable"
+	summary, remedy := "This network change may cut the provider off from node "+node, "Make the change where you have other access to the node, such as at its console. If something else keeps it reachable"
 	if l.corosync {
-		summary = "This may cut node " + node + " off from its cluster"
+		summary = "This network change may cut node " + node + " off from its cluster"
 		remedy = "A node without a corosync link loses quorum, and with HA active it resets itself with all its guests. " +
 			"Move the link in /etc/pve/corosync.conf first. If another link stays up, or the address stays reachable"
 	}
-	c.Diags.AddAttributeError(path.Root("name"), summary, lead+l.why+".\n\n"+remedy+", set allow_lockout = true; before a destroy, apply that first.")
+	c.Diags.AddAttributeError(path.Root("name"), summary, lead+l.why+".\n\n"+remedy+", set allow_lockout = true. To destroy the interface, apply that setting first.")
 }
 
-// vitalInterfaces finds the interfaces with an address by which the provider, the node that it
-// asks or corosync reaches a node, and what those are on. It adds the error where it cannot.
+// vitalInterfaces returns the interfaces with an address through which the provider, its endpoint
+// or corosync reaches a node, and the interfaces below them. It adds an error if it cannot find
+// out.
 func vitalInterfaces(ctx context.Context, c *objects.Change, node string, network proxmox.NetworkConfig) map[string]lifeline {
 	addresses, err := vitalAddresses(ctx, c.Client, node)
 	if err != nil {
@@ -92,7 +96,7 @@ func vitalInterfaces(ctx context.Context, c *objects.Change, node string, networ
 	for _, each := range network.Interfaces {
 		var links []lifeline
 		if each["method"] == "dhcp" {
-			links = append(links, lifeline{why: "an address by DHCP, by which the provider reaches the node"})
+			links = append(links, lifeline{why: "a DHCP address, through which the provider may reach the node"})
 		}
 		for _, key := range []string{"address", "address6"} {
 			if address, err := netip.ParseAddr(each[key]); err == nil && addresses[address].why != "" {
@@ -105,7 +109,7 @@ func vitalInterfaces(ctx context.Context, c *objects.Change, node string, networ
 		for name := range beneath(network, each["iface"]) {
 			link := links[0]
 			if link.why = each["iface"] + " has " + link.why; name != each["iface"] {
-				link.why += ", and is on " + name
+				link.why += ", and depends on " + name
 			}
 			found[name] = link
 		}
@@ -113,8 +117,8 @@ func vitalInterfaces(ctx context.Context, c *objects.Change, node string, networ
 	return found
 }
 
-// vitalAddresses are the endpoint's, the one that the node's name resolves to, and those of its
-// corosync links. /cluster/status reports the second, which need not be a link.
+// vitalAddresses returns the endpoint's address, the one that the node's name resolves to, and
+// those of its corosync links. /cluster/status reports the second, which need not be a link.
 func vitalAddresses(ctx context.Context, client *proxmox.Client, node string) (map[netip.Addr]lifeline, error) {
 	addresses, err := corosyncLinks(ctx, client, node)
 	if err != nil {
@@ -132,16 +136,16 @@ func vitalAddresses(ctx context.Context, client *proxmox.Client, node string) (m
 		}
 	}
 	for _, address := range reached {
-		addresses[address] = lifeline{why: address.String() + ", by which the provider reaches the node"}
+		addresses[address] = lifeline{why: address.String() + ", through which the provider reaches the node"}
 	}
 	return addresses, err
 }
 
-// mostLinks is how many links corosync can have.
+// mostLinks is the maximum number of corosync links.
 const mostLinks = 8
 
-// corosyncLinks are the addresses of a node's links. A link that is given by a host name is
-// looked up in the node's /etc/hosts.
+// corosyncLinks returns the addresses of a node's links. A host name is resolved with the node's
+// /etc/hosts.
 func corosyncLinks(ctx context.Context, client *proxmox.Client, node string) (map[netip.Addr]lifeline, error) {
 	links := map[netip.Addr]lifeline{}
 	members, err := client.View.List(ctx, "/cluster/config/nodes", nil, nil)
@@ -164,7 +168,8 @@ func corosyncLinks(ctx context.Context, client *proxmox.Client, node string) (ma
 	return links, nil
 }
 
-// lookUpHost finds a name in a node's /etc/hosts; the zero address where it is not there.
+// lookUpHost resolves a name with a node's /etc/hosts. It returns the zero address if the name is
+// not in it.
 func lookUpHost(ctx context.Context, client *proxmox.Client, node, host string) (netip.Addr, error) {
 	files, err := client.View.List(ctx, "/nodes/{node}/hosts", map[string]string{"node": node}, nil)
 	for _, file := range files {
@@ -179,7 +184,7 @@ func lookUpHost(ctx context.Context, client *proxmox.Client, node, host string) 
 	return netip.Addr{}, err
 }
 
-// changesWiring reports whether anything changes that the traffic may notice.
+// changesWiring reports whether a change may affect traffic.
 func changesWiring(c *objects.Change) bool {
 	for name, value := range c.Plan.Values {
 		if !slices.Contains(harmless, name) && !settings.IsSame(value, c.State.Values[name]) {
@@ -189,7 +194,7 @@ func changesWiring(c *objects.Change) bool {
 	return false
 }
 
-// portsOf are the interfaces that one takes for itself alone.
+// portsOf returns the ports and bond members that an interface uses exclusively.
 func portsOf(d settings.Document) []string {
 	var ports []string
 	for _, group := range []string{"bridge", "bond", "ovs_bridge", "ovs_bond"} {

@@ -9,18 +9,18 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// pendingChange is a change of /etc/network/interfaces that is written and not applied.
+// pendingChange is a change of /etc/network/interfaces that is written but not applied.
 //
-// PVE reports these as a unified diff with three lines of context, so that a hunk need not
-// name the interface whose lines it changes.
+// PVE reports these as a unified diff with three lines of context, so a hunk may not name the
+// interface that it changes.
 type pendingChange struct {
-	// owners is the interface that changes, or all that it may be where the diff does not tell.
+	// owners is the changed interface, or all candidates if the diff is ambiguous.
 	owners []string
-	// lines are those that are added or removed.
+	// lines are the added and removed lines.
 	lines []string
 }
 
-// pendingChanges attributes the changes that wait on a node to its interfaces.
+// pendingChanges attributes a node's pending changes to its interfaces.
 func pendingChanges(network proxmox.NetworkConfig) []pendingChange {
 	var changes []pendingChange
 	for _, text := range strings.Split(network.Waiting, "\n@@ ")[1:] {
@@ -41,14 +41,14 @@ func pendingChanges(network proxmox.NetworkConfig) []pendingChange {
 	return changes
 }
 
-// isPending reports whether a change of an interface waits, or may be waiting.
+// isPending reports whether an interface has, or may have, a pending change.
 func isPending(changes []pendingChange, name string) bool {
 	return slices.ContainsFunc(changes, func(change pendingChange) bool { return slices.Contains(change.owners, name) })
 }
 
 func isNoComment(line string) bool { return !strings.HasPrefix(line, "#") }
 
-// stanzaName is the interface whose stanza a line of a hunk begins; "" for other lines.
+// stanzaName returns the interface whose stanza starts at a line of a hunk, or "" for other lines.
 func stanzaName(line string) string {
 	words := strings.Fields(line[1:])
 	if len(words) > 1 && (words[0] == "iface" || words[0] == "auto") {
@@ -57,8 +57,8 @@ func stanzaName(line string) string {
 	return ""
 }
 
-// editsByInterface are the changed lines of a hunk by the interface that they are of, "" before
-// the first that it names. Lines that are only indented or ordered otherwise are left out.
+// editsByInterface groups the changed lines of a hunk by interface, with "" for those before the
+// first stanza. Changes of indentation or order are ignored.
 func editsByInterface(hunk []string) map[string][]string {
 	type edit struct{ name, line string }
 	balance := map[edit]int{}
@@ -87,11 +87,11 @@ func editsByInterface(hunk []string) map[string][]string {
 	return edits
 }
 
-// diffContext is how many unchanged lines end a hunk, unless the file ends before.
+// diffContext is the number of unchanged lines that end a hunk, except at the end of the file.
 const diffContext = 3
 
-// ownersOfUnnamed finds the interface whose stanza a hunk begins in. It has the options that the
-// hunk shows, and stands before the next one that the hunk names, or last in the file.
+// ownersOfUnnamed finds the interface in whose stanza a hunk starts. That interface has the options
+// that the hunk shows, and precedes the next one that the hunk names or is the last in the file.
 func ownersOfUnnamed(network proxmox.NetworkConfig, hunk []string) []string {
 	after := slices.DeleteFunc(slices.Clone(hunk), func(line string) bool { return line[0] == '-' })
 	var before []proxmox.Object
@@ -124,14 +124,13 @@ func ownersOfUnnamed(network proxmox.NetworkConfig, hunk []string) []string {
 	return matching
 }
 
-// priority is an interface's place in the file.
+// priority returns an interface's position in the file.
 func priority(each proxmox.Object) int {
 	place, _ := strconv.Atoi(each["priority"])
 	return place
 }
 
-// optionKeys are the keys under which the API reports the options of the file that tell
-// interfaces apart.
+// optionKeys maps the file's options that distinguish interfaces to their keys in the API.
 var optionKeys = map[string][]string{
 	"address": {"cidr", "cidr6"}, "gateway": {"gateway", "gateway6"}, "mtu": {"mtu"}, "ovs_mtu": {"mtu"},
 	"bridge-ports": {"bridge_ports"}, "bridge-stp": {"bridge_stp"}, "bridge-fd": {"bridge_fd"}, "bridge-vids": {"bridge_vids"},
@@ -140,7 +139,7 @@ var optionKeys = map[string][]string{
 	"ovs_type": {"ovs_type"}, "ovs_bridge": {"ovs_bridge"}, "ovs_ports": {"ovs_ports"}, "ovs_bonds": {"ovs_bonds"},
 }
 
-// contradicts reports whether a line of the file cannot be one of an interface.
+// contradicts reports whether a line of the file cannot belong to an interface.
 func contradicts(each proxmox.Object, line string) bool {
 	if comment, is := strings.CutPrefix(line, "#"); is {
 		return !slices.Contains(strings.Split(each["comments"], "\n"), strings.TrimRight(comment, " \t\r"))

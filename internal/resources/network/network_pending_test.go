@@ -7,7 +7,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// TestPendingChangeOwners reads diffs in the forms that PVE 9.2 gives.
+// TestPendingChangeOwners parses diffs in the forms that PVE 9.2 returns.
 func TestPendingChangeOwners(t *testing.T) {
 	t.Parallel()
 	bridge := func(name, priority, ports, mtu, comments string) proxmox.Object {

@@ -31,7 +31,7 @@ var acmeAccount = objects.Kind{
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "name", Key: "name", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{Validators: []validator.String{configID}},
-			Doc: "The account's name. Nodes use the account named `default` unless they are given another.",
+			Doc: "The account's name. Nodes use the account named `default` unless configured otherwise.",
 		},
 		{
 			Name: "contacts", Key: "contact", Place: settings.Whole{}, Source: settings.Required,
@@ -44,20 +44,22 @@ var acmeAccount = objects.Kind{
 		},
 		{
 			Name: "terms_of_service", Key: "tos_url", Place: settings.Whole{}, Kept: true, Form: acmeURL,
-			Doc: "The URL of the authority's terms, if it has any: setting it accepts them. It is sent at creation only, and a later change leaves the account as it is.",
+			Doc: "The URL of the authority's terms of service, if it has any. Setting it accepts them. It is sent only at creation; a " +
+				"later change has no effect on the account.",
 		},
 		{Name: "eab_kid_wo", Key: "eab-kid", Place: settings.Whole{}, Source: settings.Secret, Form: settings.Text{}, Doc: "The key id for external account binding (EAB), which links the account to an existing one at the authority. Write-only."},
 		{Name: "eab_hmac_key_wo", Key: "eab-hmac-key", Place: settings.Whole{}, Source: settings.Secret, Form: settings.Text{}, Doc: "The HMAC key for external account binding. Write-only."},
 	}},
 }
 
-// configID is what PVE takes as a name in its configuration.
+// configID validates a name in PVE's configid format.
 var configID = stringvalidator.RegexMatches(regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9_-]+$`), "must consist of letters, digits, hyphens and underscores, and begin with a letter")
 
-// addressList is how PVE takes mail addresses, and how an authority gives them back.
+// addressList is the list format of email addresses, both in requests and in an authority's
+// responses.
 var addressList = settings.Separated(",", ", ;\n")
 
-// seeAccount finds what the authority says of the account.
+// seeAccount extracts the contacts and the terms from the authority's account data.
 func seeAccount(account proxmox.Object) {
 	var told struct {
 		Contact []string `json:"contact"`
@@ -70,14 +72,14 @@ func seeAccount(account proxmox.Object) {
 
 var acmeURL = rows.Formatted(settings.OneLine|settings.ASCII|settings.NotEmpty, settings.Matching(`https?://\S+`, "an http or https URL"))
 
-// reconcileAccount keeps the contacts where the authority returns none, and the terms, which
-// count at creation only.
+// reconcileAccount keeps the known contacts if the authority returns none, and the known terms,
+// which matter only at creation.
 func reconcileAccount(known settings.Document, found proxmox.Object) {
 	found["contact"] = cmp.Or(found["contact"], addressList.Join(known.List("contacts")))
 	found["tos_url"] = cmp.Or(known.Text("terms_of_service"), found["tos_url"])
 }
 
-// sendAccount leaves of an update what PVE takes there: the contacts.
+// sendAccount reduces an update to the contacts, since PVE accepts nothing else there.
 func sendAccount(_ context.Context, _ *proxmox.Client, params url.Values) error {
 	if !params.Has("name") {
 		maps.DeleteFunc(params, func(key string, _ []string) bool { return key != "contact" })
@@ -85,10 +87,10 @@ func sendAccount(_ context.Context, _ *proxmox.Client, params url.Values) error 
 	return nil
 }
 
-// warnOfDeactivation warns of a replacement, which does not look as final as it is.
+// warnOfDeactivation warns that a replacement cannot be undone.
 func warnOfDeactivation(_ context.Context, c *objects.Change) {
 	if c.Plan.Exists() {
-		c.Diags.AddWarning("Replacing an ACME account deactivates it for good",
+		c.Diags.AddWarning("Replacing an ACME account deactivates it permanently",
 			"The authority deactivates the account "+c.State.Text("name")+", and a new one is registered. A key for external account binding is often valid for one registration only.")
 	}
 }
@@ -98,7 +100,7 @@ func checkAccount(_ context.Context, c *objects.Change) {
 		c.Diags.AddError("Incomplete external account binding", "Set both eab_kid_wo and eab_hmac_key_wo, or neither.")
 	}
 	if c.Plan.Exists() && rows.IsEmptySet(c.Plan.Values["contacts"]) {
-		c.Diags.AddError("Missing contact of the ACME account", "Put at least one email address into contacts.")
+		c.Diags.AddError("Missing contact of the ACME account", "Add at least one email address to contacts.")
 	}
 	if !c.Client.IsRoot() {
 		c.Diags.AddError("Cannot manage an ACME account: only root@pam can, logged in with its password",
@@ -149,7 +151,7 @@ var acmePlugin = objects.Kind{
 
 var pluginNode = settings.Matching(`[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?`, "a set of names of nodes")
 
-// sendPlugin writes the secrets as PVE keeps them.
+// sendPlugin encodes the credentials in base64, as PVE expects them.
 func sendPlugin(_ context.Context, _ *proxmox.Client, params url.Values) error {
 	if params.Has("data") {
 		params.Set("data", base64.StdEncoding.EncodeToString([]byte(params.Get("data"))))

@@ -9,8 +9,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestUploadedCertificate uploads a certificate, another one, and puts right what somebody
-// has uploaded.
+// TestUploadedCertificate uploads a certificate, replaces it, and corrects drift from a manual
+// upload.
 func TestUploadedCertificate(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
@@ -34,7 +34,7 @@ func TestUploadedCertificate(t *testing.T) {
 	objecttest.Settle(t, lab, object, nil)
 }
 
-// TestAccountNeedsRoot says in the plan who may manage accounts.
+// TestAccountNeedsRoot expects the plan to report that only root may manage accounts.
 func TestAccountNeedsRoot(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)

@@ -48,7 +48,7 @@ const repositoriesPath = "/nodes/{node}/apt/repositories"
 // sources are a node's package sources.
 type sources struct {
 	digest string
-	// standard are those that PVE knows by a handle, and whether they are on.
+	// standard maps the handles of PVE's standard repositories to whether they are enabled.
 	standard map[string]bool
 	files    []sourcesFile
 }
@@ -90,7 +90,7 @@ func readSources(ctx context.Context, client *proxmox.Client, node string) (sour
 	return found, nil
 }
 
-// isOn reads a flag, which PVE writes as a number or as a boolean.
+// isOn parses a flag, which PVE returns as a number or a boolean.
 func isOn(flag any) bool { return flag == true || flag == float64(1) }
 
 func readRepositories(ctx context.Context, client *proxmox.Client, names map[string]string, _ bool) ([]proxmox.Object, error) {
@@ -111,8 +111,8 @@ func deleteRepository(ctx context.Context, client *proxmox.Client, state setting
 	return switchRepository(ctx, client, state.Text("node"), state.Text("handle"), false)
 }
 
-// switchRepository switches a repository on or off, one step after the other, and looks what
-// is left to do. Another resource may change the node's others meanwhile.
+// switchRepository enables or disables a repository, and reads the sources again after each request
+// until that is done. Another resource may change the node's other repositories meanwhile.
 func switchRepository(ctx context.Context, client *proxmox.Client, node, handle string, on bool) error {
 	names := map[string]string{"node": node}
 	version, err := client.Cluster.Version(ctx)
@@ -126,7 +126,7 @@ func switchRepository(ctx context.Context, client *proxmox.Client, node, handle 
 		}
 		is, known := found.standard[handle]
 		if !known {
-			return false, fmt.Errorf("node %s knows no package repository %q", node, handle)
+			return false, fmt.Errorf("node %s has no package repository %q", node, handle)
 		}
 		if is == on {
 			return false, nil
@@ -144,12 +144,12 @@ func switchRepository(ctx context.Context, client *proxmox.Client, node, handle 
 	})
 }
 
-// debianSuites are the releases of Debian that the major versions of PVE build on.
+// debianSuites maps each major version of PVE to its Debian release.
 var debianSuites = map[int]string{8: "bookworm", 9: "trixie"}
 
-// entry are the parameters that switch off an enabled entry of a repository. PVE recognises one
-// by its type, suite, component and URI. Where none at Proxmox is left and it still reports the
-// repository as enabled, it means a mirror that Proxmox has signed.
+// entry returns the parameters that disable an enabled entry of a repository. PVE recognizes an
+// entry by its type, suite, component and URI. If PVE reports the repository as enabled and no
+// entry has Proxmox's URI, the entry is a mirror signed by Proxmox.
 func (s sources) entry(handle, suite string) url.Values {
 	product, components, channel := "/pve", []string{"pve-" + handle, "pve" + handle}, handle
 	if parts := strings.SplitN(handle, "-", 3); parts[0] == "ceph" && len(parts) == 3 {
@@ -183,7 +183,7 @@ func (s sources) entry(handle, suite string) url.Values {
 	return mirrors[0]
 }
 
-// checkRepository refuses a handle that the node does not know.
+// checkRepository rejects a handle that the node does not have.
 func checkRepository(ctx context.Context, c *objects.Change) {
 	node, handle := c.Plan.Text("node"), c.Plan.Text("handle")
 	if node == "" || handle == "" {
@@ -192,6 +192,6 @@ func checkRepository(ctx context.Context, c *objects.Change) {
 	found, err := readSources(ctx, c.Client, node)
 	if _, known := found.standard[handle]; err == nil && !known {
 		c.Diags.AddAttributeError(path.Root("handle"), "Unknown package repository",
-			fmt.Sprintf("Node %s knows no package repository %q. Use one of: %s.", node, handle, strings.Join(slices.Sorted(maps.Keys(found.standard)), ", ")))
+			fmt.Sprintf("Node %s has no package repository %q. Use one of: %s.", node, handle, strings.Join(slices.Sorted(maps.Keys(found.standard)), ", ")))
 	}
 }

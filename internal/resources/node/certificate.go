@@ -47,14 +47,17 @@ var certificate = objects.Kind{
 		},
 		Groups: []*settings.Group{
 			{
-				Name: "uploaded", Doc: "A certificate of your own to upload.",
+				Name: "uploaded", Doc: "A custom certificate to upload.",
 				Settings: []settings.Setting{
-					{Name: "certificate", Source: settings.Local, Form: settings.Text{Validators: []validator.String{certificateAlone}}, Doc: "The certificate in PEM, with the chain that leads to its authority and without its key. Required."},
+					{Name: "certificate", Source: settings.Local, Form: settings.Text{Validators: []validator.String{certificateAlone}}, Doc: "The certificate in PEM format, followed by its chain, " +
+						"without the private key. Required."},
 					{
 						Name: "private_key_wo", Key: "key", Place: settings.Whole{}, Source: settings.Secret, Form: settings.Text{Validators: []validator.String{validators.PrivateKey()}},
-						Doc: "Its private key in PEM, without a passphrase, write-only: it is not stored in the state or the plan. It is sent with a new resource and when `private_key_wo_version` changes.",
+						Doc: "The private key in PEM format, without a passphrase. Write-only: it is not stored in the state or the " +
+							"plan. It is sent at creation and when `private_key_wo_version` changes.",
 					},
-					{Name: "private_key_wo_version", Source: settings.Local, Form: settings.Integer{}, Doc: "Change it to send `private_key_wo` again, such as with a certificate that has a new key."},
+					{Name: "private_key_wo_version", Source: settings.Local, Form: settings.Integer{}, Doc: "Change it to send `private_key_wo` again, for example when " +
+						"the certificate has a new key."},
 				},
 			},
 			{
@@ -62,7 +65,7 @@ var certificate = objects.Kind{
 				Settings: []settings.Setting{
 					{
 						Name: "account", Key: "account", Place: settings.Whole{}, Form: settings.Text{Formats: []settings.Format{rows.ConfigName}}, Absent: types.StringValue("default"),
-						Doc: "The ACME account that orders it.",
+						Doc: "The name of the ACME account that orders the certificate.",
 					},
 					{
 						Name: "domains", Key: "domains", Place: settings.Whole{}, Source: settings.Required, Form: settings.Items{Of: &certificateDomain, Validators: rows.AtLeastOne},
@@ -75,8 +78,8 @@ var certificate = objects.Kind{
 	},
 }
 
-var certificateAlone = validators.NoPrivateKey("Give the certificates alone here, since this attribute is shown in plans and stored in the state. " +
-	"A file with both can be given as private_key_wo.")
+var certificateAlone = validators.NoPrivateKey("Set only the certificates here, because this attribute is shown in plans and stored in " +
+	"the state. A file that contains both can be used for private_key_wo.")
 
 var certificateDomain = settings.Group{Settings: []settings.Setting{
 	rows.Checked(settings.Setting{
@@ -84,7 +87,7 @@ var certificateDomain = settings.Group{Settings: []settings.Setting{
 		Doc: "The domain. Proxmox VE cannot order wildcard certificates.",
 	}, settings.Matching(`[a-zA-Z0-9][\w-]*(\.[a-zA-Z0-9][\w-]*)+`, "a domain with a dot, in ASCII and without a wildcard")),
 	rows.Checked(rows.Optional("plugin", "plugin", "The `proxmox_acme_plugin` that validates the domain. Defaults to a web server on port 80 of the node."), rows.ConfigName),
-	rows.Checked(rows.Optional("alias", "alias", "An alias domain, in whose DNS the challenge is answered."), settings.Matching(`\w[\w-]*(\.\w[\w-]*)+`, "a domain with a dot, in ASCII")),
+	rows.Checked(rows.Optional("alias", "alias", "An alias domain whose DNS zone receives the challenge record instead."), settings.Matching(`\w[\w-]*(\.\w[\w-]*)+`, "a domain with a dot, in ASCII")),
 }}
 
 const (
@@ -96,8 +99,8 @@ const (
 	mostDomains      = 6
 )
 
-// arrangeCertificate plans the fingerprint: that of the configured certificate, or one that
-// only the authority can tell.
+// arrangeCertificate plans the fingerprint: that of the configured certificate, or unknown for a
+// new order.
 func arrangeCertificate(config, planned, held map[string]attr.Value) {
 	uploaded := settings.Fields(planned["uploaded"])["certificate"]
 	switch {
@@ -108,13 +111,14 @@ func arrangeCertificate(config, planned, held map[string]attr.Value) {
 	}
 }
 
-// canonicalChain is a chain as PVE reads it, however it was saved; "" for what the plan rejects.
+// canonicalChain normalizes a PEM chain, however its file was saved. It returns "" for content that
+// the plan rejects.
 func canonicalChain(content string) string {
 	chain, _ := textfile.Certificates(content)
 	return chain
 }
 
-// fingerprintOf is that of the first certificate in a chain, "" where there is none.
+// fingerprintOf returns the fingerprint of the first certificate in a chain, or "".
 func fingerprintOf(chain string) string {
 	block, _ := pem.Decode([]byte(canonicalChain(chain)))
 	if block == nil {
@@ -123,8 +127,8 @@ func fingerprintOf(chain string) string {
 	return strings.ReplaceAll(fmt.Sprintf("% X", sha256.Sum256(block.Bytes)), " ", ":")
 }
 
-// checkCertificate refuses what is none, and warns of one that the provider will not take
-// from the node that it asks.
+// checkCertificate rejects an invalid certificate, and warns of one that the provider would not
+// trust on its endpoint.
 func checkCertificate(ctx context.Context, c *objects.Change) {
 	domains, _ := settings.Fields(c.Plan.Values["acme"])["domains"].(types.Set)
 	if len(domains.Elements()) > mostDomains {
@@ -138,12 +142,12 @@ func checkCertificate(ctx context.Context, c *objects.Change) {
 	at := path.Root("uploaded").AtName("certificate")
 	chain, err := textfile.Certificates(settings.TextOf(uploaded["certificate"]))
 	if err != nil {
-		c.Diags.AddAttributeError(at, "Not a certificate", "uploaded.certificate "+err.Error()+".")
+		c.Diags.AddAttributeError(at, "Invalid certificate", "uploaded.certificate "+err.Error()+".")
 		return
 	}
 	block, _ := pem.Decode([]byte(chain))
 	if _, err := x509.ParseCertificate(block.Bytes); err != nil {
-		c.Diags.AddAttributeError(at, "Not a certificate", "The first block of its PEM cannot be read: "+err.Error()+".")
+		c.Diags.AddAttributeError(at, "Invalid certificate", "The first PEM block cannot be parsed: "+err.Error()+".")
 		return
 	}
 	warnOfUntrusted(ctx, c, c.Plan.Text("node"), "this certificate", chain)
@@ -159,7 +163,7 @@ func readCertificates(ctx context.Context, client *proxmox.Client, names map[str
 		}
 		config, err := client.Objects.Read(ctx, nodeConfigPath, at, nil)
 		if err != nil && !apierrors.IsPermission(err) {
-			return nil, err // Who may not read it has certificates uploaded.
+			return nil, err // Without the privilege, the certificate is treated as uploaded.
 		}
 		found := proxmox.Object{"type": "uploaded", "fingerprint": files[i]["fingerprint"]}
 		if len(config) == 1 {
@@ -176,12 +180,13 @@ func readCertificates(ctx context.Context, client *proxmox.Client, names map[str
 	})
 }
 
-// hasDomains is set in what is found of a node that has ACME domains.
+// hasDomains is the key that marks a node with ACME domains.
 const hasDomains = "has-domains"
 
-// reconcileCertificate keeps the type of a known certificate. PVE does not record where one came
-// from, so an import takes it for ordered if the node has all its names as ACME domains. But
-// domains may be left over beside an uploaded one, and an order for new domains may have failed.
+// reconcileCertificate keeps the type of a known certificate. PVE does not record a certificate's
+// origin, so an import treats it as ordered if all its names are ACME domains of the node. That is
+// only a guess: domains may be left over next to an uploaded certificate, and an order for new
+// domains may have failed.
 func reconcileCertificate(known settings.Document, found proxmox.Object) {
 	switch {
 	case !settings.IsNull(known.Values["uploaded"]) && known.Text("fingerprint") == found["fingerprint"]:
@@ -191,7 +196,7 @@ func reconcileCertificate(known settings.Document, found proxmox.Object) {
 	}
 }
 
-// domainKeys are the keys of a node's configuration that have something to do with ACME.
+// domainKeys returns the ACME keys of a node's configuration.
 func domainKeys(config proxmox.Object) []string {
 	var keys []string
 	for key, value := range config {
@@ -203,7 +208,7 @@ func domainKeys(config proxmox.Object) []string {
 	return keys
 }
 
-// orderedDomains are the domains of a node's configuration, each as a property string.
+// orderedDomains returns the ACME domains of a node's configuration, each as a property string.
 func orderedDomains(config proxmox.Object) []string {
 	var lines []string
 	for _, key := range domainKeys(config) {
@@ -215,8 +220,8 @@ func orderedDomains(config proxmox.Object) []string {
 	return append(lines, strings.FieldsFunc(plain, func(r rune) bool { return r == ';' })...)
 }
 
-// ordered is what a node orders its certificate with. Domains that the certificate has not
-// got are yet to be ordered.
+// ordered returns a node's ACME account, and those of its domains that the certificate has. The
+// others have yet to be ordered.
 func ordered(config proxmox.Object, has []string) (account, domains string) {
 	account, _ = settings.Prop{Name: "account"}.Get(config["acme"])
 	lines := slices.DeleteFunc(orderedDomains(config), func(line string) bool {
@@ -237,7 +242,7 @@ func writeCertificate(ctx context.Context, client *proxmox.Client, plan settings
 			return err
 		}
 		if found != nil && !params.Has("domains") && cmp.Or(found["account"], "default") == cmp.Or(settings.TextOf(acme["account"]), "default") {
-			return nil // The certificate is as it should be, and authorities limit orders.
+			return nil // The certificate is up to date, and authorities rate-limit orders.
 		}
 		_, err := client.Objects.Change(ctx, http.MethodPost, orderPath, names, url.Values{"force": {force}})
 		return err
@@ -262,7 +267,7 @@ func writeCertificate(ctx context.Context, client *proxmox.Client, plan settings
 	return errors.Join(err, lookErr)
 }
 
-// writeDomains writes down what the node is to order.
+// writeDomains writes the ACME account and domains to the node's configuration.
 func writeDomains(ctx context.Context, client *proxmox.Client, names map[string]string, acme map[string]attr.Value) error {
 	wanted := map[string]string{"acme": "account=" + cmp.Or(settings.TextOf(acme["account"]), "default")}
 	for i, line := range strings.Split(settings.Items{Of: &certificateDomain}.Print(acme["domains"]), "\n") {
@@ -271,8 +276,8 @@ func writeDomains(ctx context.Context, client *proxmox.Client, names map[string]
 	return changeDomains(ctx, client, names, wanted)
 }
 
-// changeDomains makes what a node's configuration says of ACME what is wanted, and looks
-// whether it is.
+// changeDomains replaces the ACME keys of a node's configuration. After a lost response or a
+// concurrent change it reads them again.
 func changeDomains(ctx context.Context, client *proxmox.Client, names, wanted map[string]string) error {
 	return client.Retry(ctx, func() (again bool, err error) {
 		found, err := client.Objects.Read(ctx, nodeConfigPath, names, nil)
@@ -300,8 +305,8 @@ func changeDomains(ctx context.Context, client *proxmox.Client, names, wanted ma
 	})
 }
 
-// deleteCertificate deletes the certificate first: one without domains would be taken for
-// one that was uploaded.
+// deleteCertificate deletes the certificate before the domains: without them it would be treated as
+// uploaded.
 func deleteCertificate(ctx context.Context, client *proxmox.Client, state settings.Document) error {
 	names := map[string]string{"node": state.Text("node")}
 	err := client.Objects.Delete(ctx, customPath, names, url.Values{"restart": {"1"}})

@@ -14,20 +14,20 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// servesProvider reports whether a node is the one that responds to the provider. A token
-// that may not see this gets no warning.
+// servesProvider reports whether a node is the provider's endpoint. It returns false if the token
+// may not read that.
 func servesProvider(ctx context.Context, client *proxmox.Client, node string) bool {
 	status, err := client.Cluster.Status(ctx)
 	return err == nil && slices.ContainsFunc(status.Nodes, func(each proxmox.ClusterNode) bool { return each.Local && each.Name == node })
 }
 
 func addCertificateLockout(c *objects.Change, node, why, remedy string) {
-	c.Diags.AddWarning("The provider may not reach the node any more", fmt.Sprintf(
+	c.Diags.AddWarning("The certificate change may lock the provider out of the node", fmt.Sprintf(
 		"The provider connects to node %s as %s. %s From then on every connection fails, in the rest of this apply too.\n\n%s Or use another node as endpoint while this one's certificate changes.",
 		node, c.Client.EndpointName(), why, remedy))
 }
 
-// warnOfUntrusted warns of a certificate chain in PEM that the provider would reject.
+// warnOfUntrusted warns of a PEM chain that the provider would reject.
 func warnOfUntrusted(ctx context.Context, c *objects.Change, node, which, chain string) {
 	var parsed []*x509.Certificate
 	for block, rest := pem.Decode([]byte(chain)); block != nil; block, rest = pem.Decode(rest) {
@@ -40,12 +40,13 @@ func warnOfUntrusted(ctx context.Context, c *objects.Change, node, which, chain 
 	}
 	if err := c.Client.VerifyCertificate(parsed); err != nil && servesProvider(ctx, c.Client, node) {
 		addCertificateLockout(c, node, fmt.Sprintf("Its TLS settings reject %s: %v.", which, err), fmt.Sprintf(
-			"Before the apply, add its authority to ca_file or ca_pem and use a name that it has as endpoint, or add %s to tls_fingerprint, which takes several with commas between them.", fingerprintOf(chain)))
+			"Before the apply, add its CA to ca_file or ca_pem and use one of its names as endpoint, or add %s to tls_fingerprint, "+
+				"which accepts a comma-separated list.", fingerprintOf(chain)))
 	}
 }
 
-// warnOfOrder warns where the provider's TLS settings may not cover a certificate that is yet to
-// be ordered by ACME.
+// warnOfOrder warns if the provider's TLS settings may reject a certificate that ACME has yet to
+// issue.
 func warnOfOrder(ctx context.Context, c *objects.Change) {
 	acme := settings.Fields(c.Plan.Values["acme"])
 	if acme == nil || !c.Deletes && settings.IsSame(c.Plan.Values["acme"], c.State.Values["acme"]) {
@@ -57,7 +58,7 @@ func warnOfOrder(ctx context.Context, c *objects.Change) {
 		domain := settings.Fields(each)["domain"]
 		ordered.DNSNames, known = append(ordered.DNSNames, settings.TextOf(domain)), known && settings.IsKnown(domain)
 	}
-	// The provider connects, so it trusts the authority that has issued the present certificate.
+	// The provider is connected, so it trusts the issuer of the current certificate.
 	held := settings.Fields(c.State.Values["acme"])
 	sameAuthority := held != nil && !c.Deletes && settings.IsSame(held["account"], acme["account"])
 	var why, remedy string
@@ -65,7 +66,7 @@ func warnOfOrder(ctx context.Context, c *objects.Change) {
 	case trust == proxmox.TrustAny:
 		return
 	case trust == proxmox.TrustFingerprint:
-		why, remedy = "It pins certificates with tls_fingerprint, and each order and renewal brings a new one.", "Remove tls_fingerprint once the node has the certificate, and use one of the domains as endpoint."
+		why, remedy = "It pins certificates with tls_fingerprint, and each order and renewal changes the fingerprint.", "Remove tls_fingerprint once the node has the certificate, and use one of the domains as endpoint."
 	case known && ordered.VerifyHostname(c.Client.EndpointName()) != nil:
 		why, remedy = "The certificate will not have that name.", "Use one of the domains as endpoint once the node has the certificate; with ca_file or ca_pem, add the root of the ACME authority there."
 	case trust == proxmox.TrustCA && !sameAuthority:
@@ -79,14 +80,14 @@ func warnOfOrder(ctx context.Context, c *objects.Change) {
 	}
 }
 
-// warnOfFallback warns where the provider would reject the certificate that a node shows
-// without a custom one: the one that the cluster has signed.
+// warnOfFallback warns if the provider would reject the certificate signed by the cluster's CA,
+// which a node serves when it has no custom one.
 func warnOfFallback(ctx context.Context, c *objects.Change) {
 	node := c.State.Text("node")
-	files, _ := c.Client.View.List(ctx, certificatesPath, map[string]string{"node": node}, nil) // The refresh has read the same.
+	files, _ := c.Client.View.List(ctx, certificatesPath, map[string]string{"node": node}, nil) // Cached by the refresh.
 	for _, file := range files {
 		if file["filename"] == "pve-ssl.pem" {
-			warnOfUntrusted(ctx, c, node, "the certificate that the cluster has signed, which the node shows once this one is deleted", file["pem"])
+			warnOfUntrusted(ctx, c, node, "the certificate signed by the cluster's CA, which the node serves once this one is deleted", file["pem"])
 		}
 	}
 }

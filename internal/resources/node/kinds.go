@@ -1,5 +1,5 @@
-// Package node has the resources for a node's settings, APT repositories and certificate, and
-// the ACME accounts and plugins that order it. Each is a table that [objects] runs.
+// Package node has the resources for a node's settings, APT repositories and certificate, and for
+// ACME accounts and plugins. Each is an [objects.Kind].
 package node
 
 import "terraform-provider-proxmox/internal/engine/objects"

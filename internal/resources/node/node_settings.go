@@ -50,7 +50,7 @@ var nodeSettings = objects.Kind{
 		Groups: []*settings.Group{
 			{Name: "dns", Doc: "The node's DNS settings.", Settings: []settings.Setting{
 				{
-					Name: "servers", Key: "dns", Place: settings.Whole{}, Kept: true, Doc: "The name servers' addresses, three at most, in their order.",
+					Name: "servers", Key: "dns", Place: settings.Whole{}, Kept: true, Doc: "The addresses of up to three DNS servers, in order of preference.",
 					Form: settings.TextList{Spelling: settings.BlankList, Validators: []validator.List{listvalidator.SizeBetween(1, 3), listvalidator.UniqueValues(), listvalidator.ValueStringsAre(validators.IP())}},
 				},
 				{Name: "search_domain", Key: "search", Place: settings.Whole{}, Kept: true, Form: settings.Text{Validators: []validator.String{validators.DNSName()}}, Doc: "The DNS search domain."},
@@ -74,12 +74,12 @@ var nodeSettings = objects.Kind{
 	},
 }
 
-// seenNode puts the name servers together, of which each has a key.
+// seenNode joins the DNS servers, which PVE returns under separate keys.
 func seenNode(answer proxmox.Object) {
 	answer["dns"] = strings.TrimSpace(answer["dns1"] + " " + answer["dns2"] + " " + answer["dns3"])
 }
 
-// sendNode gives each name server its key.
+// sendNode splits the DNS servers into their keys.
 func sendNode(_ context.Context, _ *proxmox.Client, params url.Values) error {
 	for i, server := range strings.Fields(params.Get("dns")) {
 		params.Set("dns"+strconv.Itoa(i+1), server)
@@ -106,12 +106,12 @@ var (
 	}
 )
 
-// ownHosts is the place in /etc/hosts that is this provider's, between two marks.
+// ownHosts is the provider's block in /etc/hosts, between two marker comments.
 type ownHosts struct{}
 
 const hostsBegin, hostsEnd = "# BEGIN terraform\n", "# END terraform\n"
 
-// cut parts the file; own is "" where there is no place yet, which is at the end then.
+// cut splits the file around the block. Without a block, the whole file is returned as before.
 func (ownHosts) cut(file string) (before, own, after string) {
 	end := strings.LastIndex(file, hostsEnd)
 	begin := strings.LastIndex(file[:max(end, 0)], hostsBegin)
@@ -121,13 +121,13 @@ func (ownHosts) cut(file string) (before, own, after string) {
 	return file[:begin], file[begin+len(hostsBegin) : end], file[end+len(hostsEnd):]
 }
 
-// Get finds the lines in the file.
+// Get returns the lines of the block.
 func (p ownHosts) Get(file string) (string, bool) {
 	_, own, _ := p.cut(file)
 	return own, strings.TrimSpace(own) != ""
 }
 
-// Put changes them.
+// Put replaces the lines of the block.
 func (p ownHosts) Put(file, lines string) (string, error) {
 	before, _, after := p.cut(file)
 	if before != "" && !strings.HasSuffix(before, "\n") {
@@ -136,11 +136,11 @@ func (p ownHosts) Put(file, lines string) (string, error) {
 	return before + hostsBegin + lines + "\n" + hostsEnd + after, nil
 }
 
-// Drop takes them out.
+// Drop removes the block.
 func (p ownHosts) Drop(file string) (string, error) {
 	before, _, after := p.cut(file)
 	return before + after, nil
 }
 
-// Properties are none: it is text.
+// Properties returns nil: the file is no property string.
 func (ownHosts) Properties() []string { return nil }

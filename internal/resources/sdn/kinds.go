@@ -1,5 +1,5 @@
-// Package sdn has the resources for SDN zones, VNets, subnets and controllers. Each is a table
-// that [objects] runs.
+// Package sdn has the resources for SDN zones, VNets, subnets and controllers. Each is an
+// [objects.Kind].
 package sdn
 
 import "terraform-provider-proxmox/internal/engine/objects"

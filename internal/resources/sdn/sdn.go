@@ -21,7 +21,7 @@ const (
 	zonePath = inuse.ZonesPath + "/{zone}"
 )
 
-// The cluster's networks. PVE keeps changes back until it is told to apply them all.
+// The SDN objects. PVE keeps their changes pending until all are applied at once.
 var (
 	sdnZone = objects.Kind{
 		Name: "sdn_zone", Noun: "SDN zone", ID: "{name}",
@@ -32,11 +32,12 @@ var (
 		Settings: settings.Group{
 			Settings: []settings.Setting{
 				sdnName("zone", shortName, "The zone's name: two to eight letters and digits."),
-				{Name: "nodes", Key: "nodes", Place: settings.Whole{}, Form: rows.NodeNames, Doc: "The nodes on which it is available. Defaults to all nodes."},
+				{Name: "nodes", Key: "nodes", Place: settings.Whole{}, Form: rows.NodeNames, Doc: "The nodes on which the zone is available. Defaults to all nodes."},
 				{Name: "mtu", Key: "mtu", Place: settings.Whole{}, Form: settings.Integer{Least: 576, Most: 65520}, Doc: "The MTU in bytes."},
 				{
 					Name: "ipam", Key: "ipam", Place: settings.Whole{}, Kept: true, Form: settings.Text{Stored: settings.OneLine, Formats: []settings.Format{pluginName}, Validators: []validator.String{rows.NotBlank}},
-					Doc: "The IPAM that assigns addresses, or `none`. A new zone defaults to `pve`; removing the attribute keeps what the zone has. It cannot change while the zone has subnets.",
+					Doc: "The IPAM that assigns addresses, or `none`. Defaults to `pve` for a new zone; removing the attribute keeps " +
+						"the current one. It cannot change while the zone has subnets.",
 				},
 				rows.Checked(rows.Text("dns", "dns", "The SDN DNS plugin in which host names are registered."), pluginName),
 				rows.Checked(rows.Text("dns_zone", "dnszone", "The DNS zone for the host names. It requires `dns`."), settings.Matching(rows.HostName, "a DNS name")),
@@ -44,21 +45,21 @@ var (
 			},
 			Groups: []*settings.Group{
 				{Name: "simple", Doc: "A simple zone: an isolated bridge on each node.", Settings: []settings.Setting{
-					{Name: "dhcp", Key: "dhcp", Place: settings.Whole{}, Form: settings.Choice("dnsmasq"), Doc: "`dnsmasq` assigns addresses to guests, from the IPAM of the zone."},
+					{Name: "dhcp", Key: "dhcp", Place: settings.Whole{}, Form: settings.Choice("dnsmasq"), Doc: "The DHCP server. `dnsmasq` assigns addresses to guests from the zone's IPAM."},
 				}},
-				{Name: "vlan", Doc: "A VLAN zone on an existing bridge.", Settings: []settings.Setting{rows.Required("bridge", "bridge", "The bridge, on each node.")}},
+				{Name: "vlan", Doc: "A VLAN zone on an existing bridge.", Settings: []settings.Setting{rows.Required("bridge", "bridge", "The bridge to use, which must exist on each node.")}},
 				{Name: "qinq", Doc: "A QinQ zone: VLANs stacked in a service VLAN of a bridge.", Settings: []settings.Setting{
-					rows.Required("bridge", "bridge", "The bridge, on each node."),
-					{Name: "tag", Key: "tag", Place: settings.Whole{}, Source: settings.Required, Form: settings.Integer{Least: 1, Most: 4094}, Doc: "The outer VLAN."},
-					{Name: "protocol", Key: "vlan-protocol", Place: settings.Whole{}, Form: settings.Choice("802.1q", "802.1ad"), Absent: types.StringValue("802.1q"), Doc: "The outer VLAN's protocol."},
+					rows.Required("bridge", "bridge", "The bridge to use, which must exist on each node."),
+					{Name: "tag", Key: "tag", Place: settings.Whole{}, Source: settings.Required, Form: settings.Integer{Least: 1, Most: 4094}, Doc: "The service (outer) VLAN tag."},
+					{Name: "protocol", Key: "vlan-protocol", Place: settings.Whole{}, Form: settings.Choice("802.1q", "802.1ad"), Absent: types.StringValue("802.1q"), Doc: "The service VLAN's protocol: `802.1q` or `802.1ad`."},
 				}},
 				{Name: "vxlan", Doc: "A VXLAN zone: layer 2 tunnels between nodes.", Settings: []settings.Setting{
-					{Name: "peers", Key: "peers", Place: settings.Whole{}, Source: settings.Required, Form: peerAddresses, Doc: "The nodes' addresses."},
+					{Name: "peers", Key: "peers", Place: settings.Whole{}, Source: settings.Required, Form: peerAddresses, Doc: "The IP addresses of all nodes in the zone (the tunnel endpoints)."},
 					{Name: "port", Key: "vxlan-port", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 65535}, Absent: types.Int64Value(4789), Doc: "The UDP port of the tunnels."},
 				}},
 				{Name: "evpn", Doc: "An EVPN zone: routed VXLAN networks between nodes.", Settings: []settings.Setting{
-					rows.Checked(rows.Required("controller", "controller", "The `proxmox_sdn_controller`."), settings.Matching(`[a-zA-Z][\w-]+`, "the name of an SDN controller")),
-					{Name: "vrf_vxlan", Key: "vrf-vxlan", Place: settings.Whole{}, Source: settings.Required, Form: settings.Integer{Least: 1, Most: 16777215}, Doc: "The VXLAN id of the routing between the zone's networks."},
+					rows.Checked(rows.Required("controller", "controller", "The name of the EVPN `proxmox_sdn_controller`."), settings.Matching(`[a-zA-Z][\w-]+`, "the name of an SDN controller")),
+					{Name: "vrf_vxlan", Key: "vrf-vxlan", Place: settings.Whole{}, Source: settings.Required, Form: settings.Integer{Least: 1, Most: 16777215}, Doc: "The VXLAN id for routing between the zone's VNets (VRF-VXLAN tag)."},
 					{Name: "exit_nodes", Key: "exitnodes", Place: settings.Whole{}, Form: rows.NodeNames, Doc: "The exit nodes, which route traffic to external networks."},
 					rows.Checked(rows.Text("primary_exit_node", "exitnodes-primary", "The exit node that is preferred while it is available."), rows.NodeName),
 				}},
@@ -82,7 +83,7 @@ var (
 					controllerNode, rows.Required("domain", "isis-domain", "The IS-IS domain."),
 					rows.Checked(rows.Required("network_entity", "isis-net", "The node's network entity title (NET), such as `47.0023.0000.0000.0001.00`."),
 						settings.Matching(`[0-9a-fA-F]{2}(\.[0-9a-fA-F]{4}){3,9}\.[0-9a-fA-F]{2}`, "a network entity title, such as 47.0023.0000.0000.0001.00")),
-					{Name: "interfaces", Key: "isis-ifaces", Place: settings.Whole{}, Source: settings.Required, Form: requiredSet(rows.InterfaceFormat), Doc: "The node's interfaces."},
+					{Name: "interfaces", Key: "isis-ifaces", Place: settings.Whole{}, Source: settings.Required, Form: requiredSet(rows.InterfaceFormat), Doc: "The node's interfaces on which IS-IS runs."},
 				}},
 			},
 		},
@@ -93,17 +94,19 @@ var (
 		List: vnetsPath, Item: vnetsPath + "/{vnet}", HasDigest: true,
 		Check: checkVNet, Deletion: vnetDeletion,
 		Settings: settings.Group{Settings: []settings.Setting{
-			sdnName("vnet", shortName, "The network's name: two to eight letters and digits. No node may have a bridge of that name."),
-			rows.Checked(rows.Required("zone", "zone", "The zone. It cannot change while the VNet has subnets."), sdnReference),
+			sdnName("vnet", shortName, "The VNet's name: two to eight letters and digits. No node may have a bridge of that name."),
+			rows.Checked(rows.Required("zone", "zone", "The name of the VNet's zone. It cannot change while the VNet has subnets."), sdnReference),
 			{
-				Name: "alias", Key: "alias", Place: settings.Whole{}, Doc: "A longer name, of at most 256 ASCII characters. Proxmox VE loses an alias with other letters.",
+				Name: "alias", Key: "alias", Place: settings.Whole{}, Doc: "A descriptive name of at most 256 ASCII characters. Proxmox " +
+					"VE drops an alias with other characters.",
 				Form: settings.Text{Stored: settings.OneLine | settings.ASCII, Formats: []settings.Format{
 					settings.Matching(`[(-_a-z \t]{1,256}`, "at most 256 characters, and free of ! \" # $ % & ' ` { | } ~"),
 				}},
 			},
-			{Name: "tag", Key: "tag", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 16777215}, Doc: "The VLAN, or the VXLAN id. Required in `vlan`, `vxlan` and `evpn` zones; a `simple` zone has none."},
-			{Name: "vlan_aware", Key: "vlanaware", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether guests may use VLANs of their own in it."},
-			{Name: "isolate_ports", Key: "isolate-ports", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether guests on one node are kept from reaching each other."},
+			{Name: "tag", Key: "tag", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 16777215}, Doc: "The VLAN tag or VXLAN id. Required in `vlan`, `vxlan` and " +
+				"`evpn` zones, and not allowed in a `simple` zone."},
+			{Name: "vlan_aware", Key: "vlanaware", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether guests may use their own VLAN tags inside the VNet."},
+			{Name: "isolate_ports", Key: "isolate-ports", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether to block traffic between guests on the same node."},
 		}},
 	}
 )
@@ -114,14 +117,14 @@ var (
 		"must be 2 to 64 letters, digits, - and _, beginning with a letter and ending with a letter or a digit")
 	sdnReference   = settings.Matching(`[a-zA-Z][a-zA-Z0-9]{1,7}`, "a name of two to eight letters and digits")
 	pluginName     = settings.Matching(`[a-zA-Z][a-zA-Z0-9]+`, "at least two letters and digits, beginning with a letter")
-	controllerNode = rows.Checked(rows.Fixed("node", "node", "The node."), rows.NodeName)
+	controllerNode = rows.Checked(rows.Fixed("node", "node", "The node that the controller runs on."), rows.NodeName)
 	peerAddresses  = requiredSet(settings.Accepting(func(text string) bool { return net.ParseIP(text) != nil }, "an IP address"))
 
 	asn   = settings.Setting{Name: "asn", Key: "asn", Place: settings.Whole{}, Source: settings.Required, Form: settings.Integer{Least: 1, Most: 4294967295}, Doc: "The autonomous system number (ASN)."}
 	peers = settings.Setting{Name: "peers", Key: "peers", Place: settings.Whole{}, Source: settings.Required, Form: peerAddresses, Doc: "The IP addresses of the peers."}
 )
 
-// requiredSet is a set that PVE rejects where it is empty.
+// requiredSet returns a set that must not be empty.
 func requiredSet(format settings.Format) settings.TextSet {
 	set := rows.SetOf(settings.NameList, format)
 	set.Validators = []validator.Set{setvalidator.SizeAtLeast(1), setvalidator.ValueStringsAre(rows.NotBlank)}

@@ -23,7 +23,7 @@ import (
 const (
 	// defaultIPAM is what the web interface preselects. The API has no default.
 	defaultIPAM = "pve"
-	// noIPAM stands for a zone that has none.
+	// noIPAM is the value of ipam for a zone without one.
 	noIPAM = "none"
 )
 
@@ -33,7 +33,7 @@ func seeZone(zone proxmox.Object) {
 	}
 }
 
-// sendZone gives a new zone the default IPAM, and deletes the IPAM that is to be none.
+// sendZone gives a new zone the default IPAM, and turns "none" into a deletion.
 func sendZone(_ context.Context, _ *proxmox.Client, params url.Values) error {
 	switch isNew := params.Has("type"); {
 	case isNew && !params.Has("ipam"):
@@ -47,8 +47,8 @@ func sendZone(_ context.Context, _ *proxmox.Client, params url.Values) error {
 	return nil
 }
 
-// completeZoneUpdate adds what an update has to bring along: PVE wants the DNS server in the
-// call that sets the DNS zone, and DHCP does nothing without an IPAM.
+// completeZoneUpdate adds the keys that an update implies: PVE requires the DNS server in the
+// request that sets the DNS zone, and DHCP does not work without an IPAM.
 func completeZoneUpdate(ctx context.Context, client *proxmox.Client, names map[string]string, params url.Values) error {
 	lacksDNS, lacksIPAM := params.Has("dnszone") && !params.Has("dns"), params.Has("dhcp") && !params.Has("ipam")
 	if !lacksDNS && !lacksIPAM {
@@ -71,7 +71,7 @@ func hasDHCP(zone settings.Document) bool {
 	return settings.IsKnown(settings.Fields(zone.Values["simple"])["dhcp"])
 }
 
-// inspectZone warns of a zone whose DHCP server gives out no addresses.
+// inspectZone warns of a zone whose DHCP server cannot assign addresses.
 func inspectZone(ctx context.Context, c *objects.Change) {
 	if zone, _ := c.Current(ctx); zone["dhcp"] != "" && zone["ipam"] == noIPAM {
 		c.Diags.AddWarning("An SDN zone has DHCP without an IPAM", "Guests in zone "+zone["zone"]+` get no addresses. Set ipam = "pve", or remove dhcp. `+
@@ -79,8 +79,8 @@ func inspectZone(ctx context.Context, c *objects.Change) {
 	}
 }
 
-// checkZone refuses settings that do not go together, and warns of what the zone's users stand
-// in the way of.
+// checkZone rejects conflicting settings, and warns of changes that the zone's guests or subnets
+// block.
 func checkZone(ctx context.Context, c *objects.Change) {
 	if !c.Plan.Exists() {
 		return
@@ -93,7 +93,7 @@ func checkZone(ctx context.Context, c *objects.Change) {
 		c.Diags.AddAttributeError(path.Root("dns_zone"), "Missing DNS server of an SDN zone", "Proxmox VE rejects dns_zone without dns. Set dns, or remove dns_zone.")
 	}
 	if hasDHCP(c.Plan) && c.Config.Text("ipam") == noIPAM {
-		c.Diags.AddAttributeError(path.Root("ipam"), "DHCP needs an IPAM", `Without one guests get no addresses. Set ipam = "pve", or remove dhcp.`)
+		c.Diags.AddAttributeError(path.Root("ipam"), "Invalid SDN zone: DHCP needs an IPAM", `Without one guests get no addresses. Set ipam = "pve", or remove dhcp.`)
 	}
 	if !c.State.Exists() || c.Deletes {
 		c.Client.View.Expect("SDN zone", name)
@@ -104,7 +104,7 @@ func checkZone(ctx context.Context, c *objects.Change) {
 	if dropped := inuse.LeftOut(c); dropped != nil && len(vnets) > 0 {
 		use := inuse.AttachedTo(vnets...)
 		use.OnNode = dropped
-		use.Warn(ctx, c, "Removing an SDN zone from nodes where it is in use", "SDN zone "+name, "They lose their network on the nodes that are left out. Migrate them first.")
+		use.Warn(ctx, c, "Removing an SDN zone from nodes where it is in use", "SDN zone "+name, "They lose their network on the removed nodes. Migrate them first.")
 	}
 	if !changesIPAM(ctx, c) {
 		return
@@ -118,7 +118,7 @@ func checkZone(ctx context.Context, c *objects.Change) {
 	warnOfSubnets(c, subnets, "change the IPAM of zone "+name, "proxmox_sdn_zone.<name>.ipam")
 }
 
-// changesIPAM reports whether an update gives a zone another IPAM than it has.
+// changesIPAM reports whether an update changes the zone's IPAM.
 func changesIPAM(ctx context.Context, c *objects.Change) bool {
 	zone, _ := c.Current(ctx)
 	if wanted := c.Config.Text("ipam"); wanted != "" {
@@ -127,11 +127,11 @@ func changesIPAM(ctx context.Context, c *objects.Change) bool {
 	return hasDHCP(c.Plan) && !hasDHCP(c.State) && zone["ipam"] == noIPAM
 }
 
-// warnOfSubnets warns of an update that PVE refuses while there are subnets. The same run may
-// destroy them first.
+// warnOfSubnets warns of an update that PVE rejects while subnets exist. It is no error, because
+// the same run may destroy them first.
 func warnOfSubnets(c *objects.Change, subnets []string, update, trigger string) {
 	if len(subnets) > 0 {
-		c.Diags.AddWarning("Changing a network that has subnets", fmt.Sprintf("Proxmox VE refuses to %s while it has subnets: %s. Destroy them first, or have this run replace them, "+
+		c.Diags.AddWarning("This SDN change fails while subnets exist", fmt.Sprintf("Proxmox VE refuses to %s while it has subnets: %s. Destroy them first, or have this run replace them, "+
 			"with this in each proxmox_sdn_subnet:\n  lifecycle { replace_triggered_by = [%s] }", update, objects.Listed(subnets), trigger))
 	}
 }
@@ -140,7 +140,7 @@ func vnetsOf(ctx context.Context, client *proxmox.Client, noun, zone string) ([]
 	return inuse.NamesWhere(ctx, client, vnetsPath, noun, "vnet", func(vnet proxmox.Object) bool { return vnet["zone"] == zone })
 }
 
-// subnetsOf names the subnets of a VNet, as far as the token may see them.
+// subnetsOf returns the subnets of a VNet that the token can see.
 func subnetsOf(ctx context.Context, client *proxmox.Client, vnet string) ([]string, error) {
 	subnets, err := readSubnets(ctx, client, map[string]string{"vnet": vnet}, true)
 	if apierrors.IsPermission(err) {
@@ -180,16 +180,16 @@ var vnetDeletion = objects.Deletion{
 	UsedBy: func(ctx context.Context, c *objects.Change) ([]string, error) {
 		return subnetsOf(ctx, c.Client, c.State.Text("name"))
 	},
-	Remedy: "Its subnets have to be destroyed before it. Terraform does so where they refer to the VNet by its resource and the name changes; otherwise give them replace_triggered_by. " +
-		"With create_before_destroy the new subnets would collide with the old ones in the same zone.",
+	Remedy: "Its subnets must be destroyed first. Terraform does that if they refer to the VNet's resource and its name changes; " +
+		"otherwise give them replace_triggered_by. With create_before_destroy the new subnets would collide with the old ones in the same zone.",
 	Warn: func(ctx context.Context, c *objects.Change) {
 		name := c.State.Text("name")
 		inuse.AttachedTo(name).Warn(ctx, c, "Deleting a VNet that guests use", "VNet "+name, "Once the SDN is applied without it, they lose their network and do not start."+inuse.MoveGuestsFirst(c))
 	},
 }
 
-// checkVNet refuses what the VNet's zone does not allow, and warns of what its subnets stand in
-// the way of. A VNet that is created or updated may be used in the same run.
+// checkVNet rejects settings that the VNet's zone does not allow, and warns of changes that its
+// subnets block. A VNet that is created or updated may be used in the same run.
 func checkVNet(ctx context.Context, c *objects.Change) {
 	if !c.Plan.Exists() {
 		return
@@ -208,14 +208,14 @@ func checkVNet(ctx context.Context, c *objects.Change) {
 		warnOfSubnets(c, subnets, "move VNet "+name+" to another zone", "proxmox_sdn_vnet.<name>.zone")
 	}
 	if turnsAware && len(subnets) > 0 {
-		c.Diags.AddWarning("Changing a network that has subnets", "A VLAN-aware VNet cannot have subnets, and "+name+" has "+objects.Listed(subnets)+". Destroy them, or remove vlan_aware.")
+		c.Diags.AddWarning("This SDN change fails while subnets exist", "A VLAN-aware VNet cannot have subnets, and "+name+" has "+objects.Listed(subnets)+". Destroy them, or remove vlan_aware.")
 	}
 }
 
-// mostVLAN is the highest tag that PVE takes in a zone of VLANs.
+// mostVLAN is the highest tag that PVE accepts in a VLAN zone.
 const mostVLAN = 4096
 
-// checkVNetInZone checks a VNet against its zone, unless this run creates that.
+// checkVNetInZone checks a VNet against its zone, unless this run creates the zone.
 func checkVNetInZone(ctx context.Context, c *objects.Change) {
 	name := c.Plan.Text("zone")
 	zones, _ := c.Client.View.List(ctx, inuse.ZonesPath, nil, nil) // PVE checks again.
@@ -225,7 +225,7 @@ func checkVNetInZone(ctx context.Context, c *objects.Change) {
 	}
 	kind, tag := zones[at]["type"], c.Plan.Values["tag"]
 	refuse := func(attribute, rule string) {
-		c.Diags.AddAttributeError(path.Root(attribute), "The VNet does not fit its zone", fmt.Sprintf("Zone %s is of type %s, where %s.", name, kind, rule))
+		c.Diags.AddAttributeError(path.Root(attribute), "Invalid VNet for this type of zone", fmt.Sprintf("Zone %s is of type %s, where %s.", name, kind, rule))
 	}
 	switch {
 	case kind == "simple" && settings.IsKnown(tag):
@@ -242,12 +242,13 @@ func checkVNetInZone(ctx context.Context, c *objects.Change) {
 var subnetDeletion = objects.Deletion{
 	Warn: func(ctx context.Context, c *objects.Change) {
 		inuse.AttachedTo(c.State.Text("vnet")).Warn(ctx, c, "Deleting an SDN subnet that guests may use", "VNet "+c.State.Text("vnet"),
-			"Those in "+c.State.Text("cidr")+" lose its gateway and DHCP, and Proxmox VE refuses the deletion while its IPAM holds an address of a guest, with create_before_destroy too. "+
-				"Detach them first, or remove their addresses under Datacenter > SDN > IPAM.")
+			"Guests in "+c.State.Text("cidr")+" lose the subnet's gateway and DHCP. Proxmox VE rejects the deletion while the IPAM has a "+
+				"guest's address in the subnet, even with create_before_destroy. Detach the guests first, or remove their "+
+				"addresses under Datacenter > SDN > IPAM.")
 	},
 }
 
-// checkSubnet refuses a new subnet on a VLAN-aware VNet that this run leaves as it is.
+// checkSubnet rejects a new subnet on a VLAN-aware VNet that this run does not change.
 func checkSubnet(ctx context.Context, c *objects.Change) {
 	name := c.Plan.Text("vnet")
 	if name == "" || c.Client.View.Expects("bridge", name, "") {
@@ -259,7 +260,8 @@ func checkSubnet(ctx context.Context, c *objects.Change) {
 	}
 }
 
-// validateSubnet refuses addresses outside the subnet, and DHCP ranges that run backwards or overlap.
+// validateSubnet rejects addresses outside the subnet, and DHCP ranges that are reversed or
+// overlap.
 func validateSubnet(config settings.Document, diags *diag.Diagnostics) {
 	if !settings.IsKnown(config.Values["cidr"]) {
 		return
@@ -269,7 +271,7 @@ func validateSubnet(config settings.Document, diags *diag.Diagnostics) {
 		diags.AddAttributeError(path.Root("cidr"), "Invalid subnet", "It must be a network with its prefix length, such as 10.10.0.0/24.")
 		return
 	}
-	// A subnet of one IPv4 address is point-to-point, and has its gateway outside.
+	// A /32 subnet is point-to-point, and its gateway is outside of it.
 	if gateway, err := netip.ParseAddr(config.Text("gateway")); err == nil && !subnet.Contains(gateway) && (subnet.Bits() != 32 || !gateway.Is4()) {
 		diags.AddAttributeError(path.Root("gateway"), "The gateway is outside the subnet", fmt.Sprintf("%s is not in %s.", gateway, subnet))
 	}

@@ -30,7 +30,7 @@ var sdnSubnet = objects.Kind{
 		{Name: "cidr", Key: "cidr", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{}, Doc: "The subnet in CIDR notation, such as `10.10.0.0/24`."},
 		{
 			Name: "gateway", Key: "gateway", Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{validators.IP()}},
-			Doc: "The guests' gateway. In simple and EVPN zones the nodes take this address.",
+			Doc: "The gateway address for guests. In `simple` and `evpn` zones it is assigned to the nodes.",
 		},
 		{
 			Name: "snat", Key: "snat", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
@@ -46,8 +46,8 @@ var sdnSubnet = objects.Kind{
 }
 
 var dhcpRange = settings.Group{Settings: []settings.Setting{
-	{Name: "first", Place: settings.Prop{Name: "start-address"}, Source: settings.Required, Form: settings.Text{Validators: []validator.String{validators.IP()}}, Doc: "The first address."},
-	{Name: "last", Place: settings.Prop{Name: "end-address"}, Source: settings.Required, Form: settings.Text{Validators: []validator.String{validators.IP()}}, Doc: "The last address."},
+	{Name: "first", Place: settings.Prop{Name: "start-address"}, Source: settings.Required, Form: settings.Text{Validators: []validator.String{validators.IP()}}, Doc: "The first address of the range."},
+	{Name: "last", Place: settings.Prop{Name: "end-address"}, Source: settings.Required, Form: settings.Text{Validators: []validator.String{validators.IP()}}, Doc: "The last address of the range."},
 }}
 
 const (
@@ -73,7 +73,7 @@ func readSubnets(ctx context.Context, client *proxmox.Client, names map[string]s
 	for _, vnet := range vnets {
 		subnets, err := read(ctx, subnetsPath, map[string]string{"vnet": vnet["vnet"]}, nil)
 		if apierrors.IsNotFound(err) {
-			continue // With the VNet they are gone.
+			continue // Its subnets were deleted with it.
 		}
 		if err != nil {
 			return nil, err
@@ -87,7 +87,8 @@ func readSubnets(ctx context.Context, client *proxmox.Client, names map[string]s
 	return all, nil
 }
 
-// rangesOf are ranges as PVE takes them. It gives them back as objects.
+// rangesOf converts DHCP ranges from the objects that PVE returns to the property strings that it
+// accepts.
 func rangesOf(told string) string {
 	var lines []string
 	for line := range strings.Lines(told) {

@@ -11,8 +11,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestApply applies what waits once: what there is, what somebody changes later, and what
-// is deleted.
+// TestApply applies pending changes exactly once: existing ones, later manual ones, and deletions.
 func TestApply(t *testing.T) {
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
@@ -46,7 +45,7 @@ func TestApply(t *testing.T) {
 	})
 }
 
-// TestNodeThatFails is told of: PVE's own task ends well.
+// TestNodeThatFails expects a warning for a failed reload, although PVE's own task succeeds.
 func TestNodeThatFails(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
@@ -56,7 +55,7 @@ func TestNodeThatFails(t *testing.T) {
 	lab.Manage(t, "proxmox_sdn_apply").Apply(t, protocol.Object{}).Single(t, "is not available on all nodes", "zone lab on node pve1 (pending)")
 }
 
-// TestWaitingInterfaces are told of: they are applied with the networks.
+// TestWaitingInterfaces expects a warning that pending interface changes are applied with the SDN.
 func TestWaitingInterfaces(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})

@@ -1,5 +1,4 @@
-// Package sdnapply is proxmox_sdn_apply, which has Proxmox VE apply what waits of the
-// cluster's networks.
+// Package sdnapply implements proxmox_sdn_apply, which applies the cluster's pending SDN changes.
 package sdnapply
 
 import (
@@ -43,10 +42,11 @@ type model struct {
 // Schema describes the resource.
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Applies the pending SDN changes of the cluster, once, after the resources that it names.\n\nProxmox VE keeps changes of zones, VNets, subnets and controllers pending until then. " +
-			"It applies everybody's pending SDN changes, and reloads the network of every node, including pending interface changes. " +
-			"Any pending SDN change shows as a diff.\n\n" +
-			"In a destroy, this resource goes before those that it names, so their deletion would stay pending. Make them depend on a second `proxmox_sdn_apply`, which is destroyed last.",
+		MarkdownDescription: "Applies the cluster's pending SDN changes once, after the resources in `triggers`.\n\nProxmox VE keeps " +
+			"changes of zones, VNets, subnets and controllers pending until then. It applies all pending SDN changes, whoever " +
+			"made them, and reloads the network of every node, including pending interface changes. Any pending SDN change shows " +
+			"as a diff.\n\nIn a destroy, this resource is destroyed before those in `triggers`, so their deletion would stay " +
+			"pending. Make them depend on a second `proxmox_sdn_apply`, which is destroyed last.",
 		Attributes: map[string]schema.Attribute{
 			"triggers": schema.DynamicAttribute{
 				Optional: true, MarkdownDescription: "The resources to wait for; a change of any of them applies the SDN again. For example `[proxmox_sdn_zone.lab, proxmox_sdn_vnet.web]`.",
@@ -57,7 +57,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 	}
 }
 
-// ModifyPlan plans to apply what waits.
+// ModifyPlan plans an update if changes are pending.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if req.Plan.Raw.IsNull() {
 		r.MayChange(ctx, req, resp)
@@ -75,12 +75,12 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 }
 
-// warnOfInterfaces tells what others have changed of the nodes' own interfaces and not
-// applied: the reload of their network applies it, too.
+// warnOfInterfaces warns of pending interface changes on the nodes, which the network reload
+// applies too.
 func warnOfInterfaces(ctx context.Context, client *proxmox.Client, diags *diag.Diagnostics) {
 	nodes, err := client.View.Nodes(ctx)
 	if err != nil {
-		return // Who may not look is not warned.
+		return // No warning if the token may not list the nodes.
 	}
 	for _, node := range nodes {
 		if !node.Online() {
@@ -93,8 +93,7 @@ func warnOfInterfaces(ctx context.Context, client *proxmox.Client, diags *diag.D
 	}
 }
 
-// expect has guests that are planned later attached to networks that were made by an
-// earlier run, and wait.
+// expect lets guests that are planned later use the VNets that an earlier run left pending.
 func expect(ctx context.Context, client *proxmox.Client) error {
 	all, err := client.Objects.Read(ctx, "/cluster/sdn/vnets", nil, nil)
 	for _, each := range all {
@@ -103,7 +102,7 @@ func expect(ctx context.Context, client *proxmox.Client) error {
 	return err
 }
 
-// Create applies what waits.
+// Create applies the pending changes.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	plan, client := tfbase.Begin[model](ctx, r.Data, req.Plan, &resp.Diagnostics)
 	if client != nil && apply(ctx, client, plan.Timeouts.Create, r.Data.Timeouts.Create, &resp.Diagnostics) {
@@ -111,7 +110,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	}
 }
 
-// Read looks whether something waits.
+// Read checks whether changes are pending.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	state, client := tfbase.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
 	if client == nil || r.Data.KeepsState(ctx, &resp.Diagnostics) {
@@ -128,7 +127,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
 
-// Update applies what waits.
+// Update applies the pending changes.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	plan, client := tfbase.Begin[model](ctx, r.Data, req.Plan, &resp.Diagnostics)
 	if client != nil && apply(ctx, client, plan.Timeouts.Update, r.Data.Timeouts.Update, &resp.Diagnostics) {
@@ -136,7 +135,8 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	}
 }
 
-// Delete applies what waits: the deletion of what depended on this.
+// Delete applies the pending changes, such as the deletion of the resources that depended on this
+// one.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	state, client := tfbase.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
 	if client != nil {
@@ -144,7 +144,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	}
 }
 
-// apply has PVE apply all changes, if there are any, and reports whether that went well.
+// apply applies the pending changes, if there are any, and reports whether it succeeded.
 func apply(ctx context.Context, client *proxmox.Client, own tfbase.OwnTimeout, otherwise time.Duration, diags *diag.Diagnostics) bool {
 	ctx, cancel := tfbase.Bounded(ctx, own, otherwise, diags)
 	defer cancel()
@@ -159,8 +159,8 @@ func apply(ctx context.Context, client *proxmox.Client, own tfbase.OwnTimeout, o
 	return !diags.HasError()
 }
 
-// warnOfNodes tells which nodes have not got all networks: PVE's task ends well even so, and
-// nothing waits any more. Nodes that cannot be asked get them when they are back.
+// warnOfNodes warns of nodes on which a zone is not available. PVE's task succeeds even then, and
+// nothing is pending afterwards. Offline nodes get the zones when they return.
 func warnOfNodes(ctx context.Context, client *proxmox.Client, diags *diag.Diagnostics) {
 	nodes, err := client.View.Nodes(ctx)
 	explain.AddWarning(diags, "check the SDN status of the nodes", err)
@@ -182,7 +182,7 @@ func warnOfNodes(ctx context.Context, client *proxmox.Client, diags *diag.Diagno
 	}
 }
 
-// anythingWaits reports whether a change of the networks was not applied yet.
+// anythingWaits reports whether any SDN change is pending.
 func anythingWaits(ctx context.Context, client *proxmox.Client) (bool, error) {
 	for _, list := range []proxmox.ObjectPath{"/cluster/sdn/zones", "/cluster/sdn/vnets", "/cluster/sdn/controllers"} {
 		all, err := client.Objects.Read(ctx, list, nil, url.Values{"pending": {"1"}})

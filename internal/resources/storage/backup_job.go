@@ -22,10 +22,11 @@ import (
 var backupJob = objects.Kind{
 	Name: "backup_job", Noun: "backup job", ShrinkingSets: []string{"guests", "exclude"}, ID: "{id}",
 	Doc: "Manages a scheduled backup job for the guests in `guests`, in a `pool`, or for `all`.\n\nDestroying the job deletes no backups.",
-	// PVE makes up an id and does not tell which: a job that nobody can name is nobody's.
+	// The id is required: PVE would generate one without returning it, and the job would be
+	// orphaned.
 	List: "/cluster/backup", Item: "/cluster/backup/{id}",
 	Scopes: map[string]string{"storage": "storage", "pool": "pool"}, Check: checkBackupJob, Guests: objects.GuestsIn("guests", "exclude"),
-	// Some keys are refused without the storage.
+	// PVE rejects some keys without the storage.
 	Always: []string{"storage"},
 	Decode: proxmox.Object.Properties, Encode: sendBackupJob,
 	Settings: settings.Group{
@@ -65,7 +66,8 @@ var backupJob = objects.Kind{
 			},
 			{
 				Name: "notes_template", Key: "notes-template", Place: settings.Whole{}, Form: rows.Formatted(settings.OneLine|settings.Latin1, settings.AtMost(1024), notesTemplate),
-				Doc: "The notes of each backup, in which `{{guestname}}`, `{{vmid}}`, `{{node}}` and `{{cluster}}` are replaced. It is one line: a backslash and `n` stand for a line break, two backslashes for one.",
+				Doc: "The notes of each backup. `{{guestname}}`, `{{vmid}}`, `{{node}}` and `{{cluster}}` are expanded. It must be one " +
+					"line: write a backslash and `n` for a line break, and two backslashes for one.",
 			},
 			{Name: "protected", Key: "protected", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether the backups are protected from deletion, including by `retention`."},
 			{
@@ -92,7 +94,7 @@ var backupJob = objects.Kind{
 
 var notesPart = regexp.MustCompile(`\\.|\{\{[^\s{}]+\}\}`)
 
-// notesTemplate rejects the variables and escape sequences that PVE does not know.
+// notesTemplate rejects variables and escape sequences that PVE does not support.
 func notesTemplate(template string) string {
 	for _, part := range notesPart.FindAllString(template, -1) {
 		if !slices.Contains([]string{`\n`, `\\`, "{{cluster}}", "{{guestname}}", "{{node}}", "{{vmid}}"}, part) {
@@ -102,18 +104,18 @@ func notesTemplate(template string) string {
 	return ""
 }
 
-// retention is how many backups are kept.
+// retention has the settings for how many backups to keep.
 var retention = []settings.Setting{
 	kept("all", settings.Boolean{}, "Whether to keep all backups."),
 	kept("last", settings.Integer{}, "How many of the latest backups to keep."),
-	kept("hourly", settings.Integer{}, "For how many hours to keep the latest backup of each."),
-	kept("daily", settings.Integer{}, "For how many days to keep the latest backup of each."),
-	kept("weekly", settings.Integer{}, "For how many weeks to keep the latest backup of each."),
-	kept("monthly", settings.Integer{}, "For how many months to keep the latest backup of each."),
-	kept("yearly", settings.Integer{}, "For how many years to keep the latest backup of each."),
+	kept("hourly", settings.Integer{}, "How many hourly backups to keep: the latest of each hour."),
+	kept("daily", settings.Integer{}, "How many daily backups to keep: the latest of each day."),
+	kept("weekly", settings.Integer{}, "How many weekly backups to keep: the latest of each week."),
+	kept("monthly", settings.Integer{}, "How many monthly backups to keep: the latest of each month."),
+	kept("yearly", settings.Integer{}, "How many yearly backups to keep: the latest of each year."),
 }
 
-// jobRetention is the retention of a job, which PVE does not store as it was sent: false and 0 may get lost.
+// jobRetention returns the retention settings of a job, from which PVE may drop false and 0.
 func jobRetention() []settings.Setting {
 	rows := slices.Clone(retention)
 	for i := range rows {
@@ -126,7 +128,7 @@ func kept(what string, form settings.Form, doc string) settings.Setting {
 	return settings.Setting{Name: "keep_" + what, Key: "prune-backups", Place: settings.Prop{Name: "keep-" + what}, Form: form, Doc: doc}
 }
 
-// sendBackupJob switches a job on that is no longer said to be off: PVE does not delete that.
+// sendBackupJob sends enabled=1 instead of deleting the key, which PVE does not support.
 func sendBackupJob(_ context.Context, _ *proxmox.Client, params url.Values) error {
 	deleted := strings.Split(params.Get("delete"), ",")
 	if i := slices.Index(deleted, "enabled"); i >= 0 {
@@ -139,7 +141,7 @@ func sendBackupJob(_ context.Context, _ *proxmox.Client, params url.Values) erro
 	return nil
 }
 
-// checkBackupJob refuses a job of no guests, and of some that are chosen in two ways.
+// checkBackupJob rejects a job that selects no guests, or selects them in two ways.
 func checkBackupJob(_ context.Context, c *objects.Change) {
 	if !c.Plan.Exists() {
 		return
@@ -165,7 +167,7 @@ func checkBackupJob(_ context.Context, c *objects.Change) {
 	checkJobRetention(c)
 }
 
-// checkJobRetention refuses a retention that PVE rejects, or turns into keep_all.
+// checkJobRetention rejects a retention that PVE would reject, or turn into keep_all.
 func checkJobRetention(c *objects.Change) {
 	given, limits := false, false
 	counts := settings.Fields(c.Plan.Values["retention"])
@@ -178,7 +180,7 @@ func checkJobRetention(c *objects.Change) {
 	}
 	switch keepsAll := settings.IsTrue(counts["keep_all"]); {
 	case keepsAll && limits:
-		c.Diags.AddAttributeError(path.Root("retention"), "Conflicting retention of the backup job", "keep_all = true keeps every backup. Remove it, or the numbers beside it.")
+		c.Diags.AddAttributeError(path.Root("retention"), "Conflicting retention of the backup job", "keep_all = true keeps every backup. Remove it, or the other keep_* attributes.")
 	case given && !keepsAll && !limits:
 		c.Diags.AddAttributeError(path.Root("retention"), "The retention of the backup job has no number above 0",
 			"Proxmox VE would keep all backups. Set keep_all = true for that, set a number, or remove retention to use that of the storage.")

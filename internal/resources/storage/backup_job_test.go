@@ -8,7 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/provider"
 )
 
-// TestBackupJobs refuses jobs of no guests, and of some that are chosen in two ways.
+// TestBackupJobs rejects jobs that select no guests, or select them in two ways.
 func TestBackupJobs(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})

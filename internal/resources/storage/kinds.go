@@ -1,5 +1,5 @@
-// Package storage has the resources for storages, backup jobs and replication jobs. Each is a
-// table that [objects] runs.
+// Package storage has the resources for storages, backup jobs and replication jobs. Each is an
+// [objects.Kind].
 package storage
 
 import "terraform-provider-proxmox/internal/engine/objects"

@@ -38,7 +38,8 @@ var replicationJob = objects.Kind{
 		},
 		{
 			Name: "target", Key: "target", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{Validators: []validator.String{validators.NodeName()}},
-			Doc: "The node to replicate to. Migrations make Proxmox VE swap the targets of a guest's jobs: there is no diff while the guest is on this node, or any of its jobs has it as target.",
+			Doc: "The node to replicate to. Proxmox VE swaps the targets of a guest's jobs when it migrates, so there is no diff while " +
+				"the guest is on this node or any of its jobs has this target.",
 		},
 		{Name: "schedule", Key: "schedule", Place: settings.Whole{}, Form: rows.CalendarEvent, Absent: types.StringValue("*/15"), Doc: "The replication schedule, as a calendar event such as `*/5` or `mon..fri 22:00`."},
 		{Name: "rate_mbps", Key: "rate", Place: settings.Whole{}, Form: settings.Number{Least: 1}, Doc: "The bandwidth limit in MB/s. Defaults to no limit."},
@@ -48,9 +49,9 @@ var replicationJob = objects.Kind{
 	}},
 }
 
-// keepTarget keeps a job whose target has changed by migrations. PVE points the job that had
-// the guest's new node at the old one, so that targets wander among the jobs of a guest. The
-// configured node has its copy as long as the guest is there, or one of its jobs points there.
+// keepTarget avoids replacing a job whose target a migration has changed. PVE points the job that
+// targeted the guest's new node at the old one, so targets move among a guest's jobs. The
+// configured node has a copy as long as the guest is on it, or one of the jobs targets it.
 func keepTarget(ctx context.Context, c *objects.Change) {
 	wanted, guest := c.Plan.Text("target"), guestOfReplication(c.State)
 	if wanted == "" || wanted == c.State.Text("target") || c.Plan.Text("id") != c.State.Text("id") || guest == nil {
@@ -58,7 +59,7 @@ func keepTarget(ctx context.Context, c *objects.Change) {
 	}
 	jobs, err := c.Client.View.ReplicationJobs(ctx)
 	explain.AddError(c.Diags, "list the replication jobs", err)
-	listed, _, _ := c.Client.View.Guest(ctx, guest[0]) // A token that may not see it still has the job's source.
+	listed, _, _ := c.Client.View.Guest(ctx, guest[0]) // If the token may not see the guest, the job's source is used.
 	if wanted == cmp.Or(listed.Node, c.State.Text("source")) || slices.ContainsFunc(jobs, func(job proxmox.ReplicationJob) bool {
 		return int(job.Guest) == guest[0] && job.Target == wanted && job.Removing == ""
 	}) {
@@ -66,7 +67,7 @@ func keepTarget(ctx context.Context, c *objects.Change) {
 	}
 }
 
-// sendReplicationJob says the type of a new job. There is one.
+// sendReplicationJob adds the type of a new job; "local" is the only one.
 func sendReplicationJob(_ context.Context, _ *proxmox.Client, params url.Values) error {
 	if params.Has("id") {
 		params.Set("type", "local")
@@ -74,17 +75,17 @@ func sendReplicationJob(_ context.Context, _ *proxmox.Client, params url.Values)
 	return nil
 }
 
-// checkReplicationJob refuses a guest of ours, whose jobs are the guest's own.
+// checkReplicationJob rejects a job for a managed guest, whose resource manages its jobs.
 func checkReplicationJob(ctx context.Context, c *objects.Change) {
 	job := c.Plan
 	if job.Exists() && job.Text("id") == "" {
-		job = c.State // Its guest is replaced, by one that could not get the job at apply.
+		job = c.State // The guest is being replaced, and the job would be rejected at apply.
 	}
 	id, _, _ := strings.Cut(job.Text("id"), "-")
 	vmid, _ := strconv.Atoi(id)
 	guest, there, err := c.Client.View.Guest(ctx, vmid)
 	if err != nil || !there {
-		return // PVE says it then.
+		return // PVE reports it at apply.
 	}
 	config, err := c.Client.View.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, vmid)
 	if err != nil {
@@ -92,13 +93,14 @@ func checkReplicationJob(ctx context.Context, c *objects.Change) {
 	}
 	if _, ours := config.Marker(); ours {
 		c.Diags.AddAttributeError(path.Root("id"), fmt.Sprintf("Cannot manage a replication job for guest %d: it has its own replication attribute", vmid),
-			"This provider manages the guest, and the two resources would undo each other's changes. Remove this resource, and set this in the guest's:\n"+
+			"This provider manages the guest, and the two resources would undo each other's changes. Remove this resource, and add this "+
+				"to the guest's resource:\n"+
 				fmt.Sprintf("  replication = { %s = {} }", c.Plan.Text("target")))
 	}
 }
 
-// awaitRemoval waits for the end of a job that is deleted: PVE marks it, and removes it with
-// the copies when it runs next.
+// awaitRemoval waits until a deleted job is gone. PVE only marks it, and removes it with its
+// replicas at its next run.
 func awaitRemoval(ctx context.Context, client *proxmox.Client, object settings.Document) error {
 	jobs, err := client.Replication.Jobs(ctx)
 	i := slices.IndexFunc(jobs, func(job proxmox.ReplicationJob) bool { return job.ID == object.Text("id") && job.Removing != "" })
@@ -108,7 +110,7 @@ func awaitRemoval(ctx context.Context, client *proxmox.Client, object settings.D
 	return lifecycle.AwaitRemoval(ctx, client, proxmox.Guest{VMID: int(jobs[i].Guest), Node: jobs[i].Source}, []string{jobs[i].ID})
 }
 
-// guestOfReplication finds the guest that a replication job copies.
+// guestOfReplication returns the VMID in a job's id.
 func guestOfReplication(d settings.Document) []int {
 	id, _, _ := strings.Cut(d.Text("id"), "-")
 	return objects.GuestID(id)

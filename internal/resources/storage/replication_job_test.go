@@ -9,7 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/provider"
 )
 
-// TestReplicationOfOurs refuses a guest that has its own replication, in the plan.
+// TestReplicationOfOurs expects the plan to reject a job for a managed guest.
 func TestReplicationOfOurs(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{"vmid_range": protocol.Object{"first": 20000, "last": 20099}})

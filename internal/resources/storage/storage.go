@@ -19,10 +19,10 @@ const storagesPath = "/storage"
 
 var storage = objects.Kind{
 	Name: "storage", Noun: "storage", ID: "{name}",
-	Doc: "Manages a storage of the cluster.\n\nConfigure exactly one type, such as `dir`, `nfs` or `pbs`. " +
-		"Destroying or replacing it deletes no volume and no backup. Proxmox VE does delete its password or keyring, its ACL entries and its place in pools, " +
-		"and guests with volumes there do not start: the plan names all of these. " +
-		"It also **erases the encryption key** of a `pbs` storage, so that is refused unless `allow_encryption_key_deletion` is set.",
+	Doc: "Manages a storage of the cluster.\n\nConfigure exactly one type, such as `dir`, `nfs` or `pbs`. Destroying or replacing a " +
+		"storage deletes no volume and no backup. Proxmox VE does delete its password or keyring, its ACL entries and its pool " +
+		"memberships, and guests with volumes on it cannot start: the plan warns of all these. It also **erases the encryption " +
+		"key** of a `pbs` storage, so the provider rejects that unless `allow_encryption_key_deletion` is set.",
 	List: storagesPath, Item: storagesPath + "/{storage}", HasDigest: true, Scopes: map[string]string{"storage": "name"},
 	Types:    []string{"dir", "nfs", "cifs", "lvm", "lvmthin", "zfspool", "btrfs", "pbs", "cephfs", "rbd", "iscsi", "esxi"},
 	Validate: validateStorage, Adjust: adoptBase, Check: checkStorage, Encode: sendStorage, Deletion: storageDeletion,
@@ -34,10 +34,11 @@ var storage = objects.Kind{
 			},
 			{
 				Name: "content", Key: "content", Place: settings.Whole{}, Kept: true,
-				Doc:  "What it may hold, of the content types that its type supports. The default depends on the type. `none` keeps guests off an `iscsi` storage that is the `base` of an `lvm` one.",
+				Doc: "The content types that the storage may hold. The supported ones and the default depend on the storage type. " +
+					"`none` keeps guests off an `iscsi` storage that is the `base` of an `lvm` storage.",
 				Form: settings.TextSet{Spelling: settings.NameList, Words: []string{"images", "rootdir", "vztmpl", "iso", "backup", "snippets", "import", "none"}, Validators: rows.AtLeastOne},
 			},
-			{Name: "nodes", Key: "nodes", Place: settings.Whole{}, Form: rows.NodeNames, Doc: "The nodes on which it is available. Defaults to all nodes."},
+			{Name: "nodes", Key: "nodes", Place: settings.Whole{}, Form: rows.NodeNames, Doc: "The nodes on which the storage is available. Defaults to all nodes."},
 			{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether the storage is enabled."},
 			{
 				Name: "shared", Key: "shared", Place: settings.Whole{}, Form: settings.Boolean{}, Kept: true,
@@ -46,20 +47,24 @@ var storage = objects.Kind{
 			},
 			{
 				Name: "max_protected_backups", Key: "max-protected-backups", Place: settings.Whole{}, Form: settings.Integer{Least: -1, Most: math.MaxInt32},
-				Doc: "How many protected backups each guest may have there; -1 is any number. Defaults to 5, and to unlimited for users with `Datastore.Allocate`. For types that can hold backups.",
+				Doc: "The maximum number of protected backups per guest; `-1` is unlimited. Defaults to 5, and to unlimited for users " +
+					"with `Datastore.Allocate`. Only for types that can hold backups.",
 			},
 			{
 				Name: "preallocation", Key: "preallocation", Place: settings.Whole{}, Form: settings.Choice("off", "metadata", "falloc", "full"), Absent: types.StringValue("metadata"),
-				Doc: "How much of a new disk file is allocated at once. Defaults to `metadata`. For `dir`, `btrfs`, `nfs` and `cifs`.",
+				Doc: "The preallocation mode of new disk images: `off`, `metadata`, `falloc` or `full`. Defaults to `metadata`. Only " +
+					"for `dir`, `btrfs`, `nfs` and `cifs`.",
 			},
 			{
 				Name: "allow_encryption_key_deletion", Source: settings.Local, Form: settings.Boolean{},
-				Doc: "Allows destroying or replacing a `pbs` storage that has an encryption key. Proxmox VE erases the key, and without a copy of " +
-					"`/etc/pve/priv/storage/<name>.enc` no backup made with it can be restored. Before a destroy, apply this first.",
+				Doc: "Allows destroying or replacing a `pbs` storage that has an encryption key. Proxmox VE erases the key, and without " +
+					"a copy of `/etc/pve/priv/storage/<name>.enc` no backup encrypted with it can be restored. To destroy the " +
+					"storage, first set this to `true` and apply.",
 			},
 		},
 		Groups: []*settings.Group{
-			{Name: "retention", Settings: retention, Doc: "How many backups of each guest are kept there, unless a backup job sets its own. For types that can hold backups."},
+			{Name: "retention", Settings: retention, Doc: "How many backups of each guest to keep, unless a backup job sets its own " +
+				"retention. Only for types that can hold backups."},
 			{Name: "dir", Doc: "A directory on the nodes.", Settings: []settings.Setting{
 				folder,
 				{Name: "mountpoint", Key: "is_mountpoint", Place: settings.Whole{}, Form: settings.Text{Stored: rows.SectionText}, Doc: "Keeps the storage offline unless a file system is mounted: `yes` checks the storage's own path, and a path checks that mount point. If omitted, a missing mount lets the storage fill the node's root disk."},
@@ -71,49 +76,50 @@ var storage = objects.Kind{
 			{Name: "cifs", Doc: "An SMB/CIFS share.", Settings: append([]settings.Setting{
 				storageServer, rows.Fixed("share", "share", "The name of the share."),
 				rows.Text("username", "username", "The user to log in as. Defaults to guest access."), rows.Checked(rows.Text("domain", "domain", "The user's domain."), settings.Matching(`.{1,256}`, "at most 256 bytes long")),
-				{Name: "smb_version", Key: "smbversion", Place: settings.Whole{}, Form: settings.Choice("default", "2.0", "2.1", "3", "3.0", "3.11"), Absent: types.StringValue("default"), Doc: "The version of the protocol."},
-				absolute(rows.Text("folder", "subdir", "A directory of the share that is used in place of all of it, such as `/pve`.")), mountOptions,
+				{Name: "smb_version", Key: "smbversion", Place: settings.Whole{}, Form: settings.Choice("default", "2.0", "2.1", "3", "3.0", "3.11"), Absent: types.StringValue("default"), Doc: "The SMB protocol version."},
+				absolute(rows.Text("folder", "subdir", "A subdirectory of the share to use instead of its root, such as `/pve`.")), mountOptions,
 			}, rows.Secret("password", "password", "The user's password")...)},
-			{Name: "lvm", Doc: "A volume group.", Settings: []settings.Setting{
+			{Name: "lvm", Doc: "An LVM volume group.", Settings: []settings.Setting{
 				volumeGroup,
 				{
 					Name: "base", Key: "base", Place: settings.Whole{}, Fixed: true, Kept: true,
 					Form: settings.Text{Stored: rows.SectionText, Formats: []settings.Format{settings.Matching(`[a-zA-Z][\w.-]*:\S+`, "a volume id, such as san:0.0.1.scsi-3600")}},
-					Doc: "The LUN of an `iscsi` storage that the volume group is on, as a volume id. Proxmox VE activates it first, and **creates the volume group on it** unless it is there. " +
-						"Removing the attribute changes nothing.",
+					Doc: "The volume id of the `iscsi` LUN that the volume group is on. Proxmox VE activates the LUN first, and " +
+						"**creates the volume group on it** if the group does not exist. Removing the attribute changes nothing.",
 				},
 				{Name: "wipe_removed", Key: "saferemove", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether volumes are overwritten when they are deleted."},
 			}},
-			{Name: "lvmthin", Doc: "A thin pool.", Settings: []settings.Setting{
-				volumeGroup, rows.Checked(rows.Fixed("thin_pool", "thinpool", "The pool's name."), lvmName),
+			{Name: "lvmthin", Doc: "An LVM thin pool.", Settings: []settings.Setting{
+				volumeGroup, rows.Checked(rows.Fixed("thin_pool", "thinpool", "The thin pool's name."), lvmName),
 			}},
-			{Name: "zfspool", Doc: "A ZFS pool, or a file system in it.", Settings: []settings.Setting{
-				rows.Fixed("pool", "pool", "The pool, such as `tank/guests`."),
-				{Name: "block_size", Key: "blocksize", Place: settings.Whole{}, Form: settings.Text{Stored: rows.SectionText}, Kept: true, Doc: "The block size of VMs' disks, such as `16k`."},
+			{Name: "zfspool", Doc: "A ZFS pool or dataset.", Settings: []settings.Setting{
+				rows.Fixed("pool", "pool", "The pool or dataset, such as `tank/guests`."),
+				{Name: "block_size", Key: "blocksize", Place: settings.Whole{}, Form: settings.Text{Stored: rows.SectionText}, Kept: true, Doc: "The block size of VM disks, such as `16k`."},
 				{Name: "thin", Key: "sparse", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether disks are thin-provisioned."},
 			}},
 			{Name: "btrfs", Doc: "A directory on a Btrfs file system.", Settings: []settings.Setting{folder}},
 			{Name: "pbs", Doc: "A datastore of a Proxmox Backup Server.", Settings: append([]settings.Setting{
 				storageServer, rows.Fixed("datastore", "datastore", "The datastore's name."),
-				rows.Text("namespace", "namespace", "The namespace in it."), port(8007), rows.Required("username", "username", "The user or the token, such as `backup@pbs!pve`."),
+				rows.Text("namespace", "namespace", "The namespace in the datastore."), port(8007), rows.Required("username", "username", "The Proxmox Backup Server user or API token, such as `backup@pbs!pve`."),
 				{
 					Name: "fingerprint", Key: "fingerprint", Place: settings.Whole{}, Form: rows.Normalized{Normalize: textfile.Fingerprint},
-					Doc: "The SHA-256 fingerprint of the server's certificate, for one that no trusted CA has signed. It may be given as `openssl` prints it.",
+					Doc: "The SHA-256 fingerprint of the server's certificate, needed if no trusted CA has signed it. The output format " +
+						"of `openssl` is accepted too.",
 				},
 			}, rows.Secret("password", "password", "The user's password, or the token's secret")...)},
 			{Name: "cephfs", Doc: "A Ceph file system.", Settings: append([]settings.Setting{
 				monitors, rows.Text("username", "username", "The Ceph user. Defaults to `admin`."),
-				rows.Checked(rows.Text("file_system", "fs-name", "The file system's name, where there are several."), rows.ConfigName),
-				absolute(rows.Text("folder", "subdir", "The directory that is used, such as `/pve`.")),
+				rows.Checked(rows.Text("file_system", "fs-name", "The file system's name, if the Ceph cluster has several."), rows.ConfigName),
+				absolute(rows.Text("folder", "subdir", "The subdirectory to mount, such as `/pve`.")),
 			}, rows.Secret("keyring", "keyring", "The user's secret")...)},
-			{Name: "rbd", Doc: "A Ceph pool for disks.", Settings: append([]settings.Setting{
+			{Name: "rbd", Doc: "A Ceph RBD pool for guest disks.", Settings: append([]settings.Setting{
 				rows.Text("pool", "pool", "The Ceph pool. Defaults to `rbd`."), monitors, rows.Text("username", "username", "The Ceph user. Defaults to `admin`."),
-				rows.Text("data_pool", "data-pool", "The pool for the data, where that is an erasure-coded one."), rows.Text("namespace", "namespace", "The namespace in the pool."),
+				rows.Text("data_pool", "data-pool", "A separate pool for the data, for erasure-coded pools."), rows.Text("namespace", "namespace", "The namespace in the pool."),
 				{Name: "kernel", Key: "krbd", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether VM disks are mapped by the kernel (KRBD), as container volumes always are."},
 			}, rows.Secret("keyring", "keyring", "The user's keyring")...)},
 			{Name: "iscsi", Doc: "The LUNs of an iSCSI target, usually as the base of an `lvm` storage.", Settings: []settings.Setting{
-				rows.Checked(rows.Fixed("portal", "portal", "Address of the portal, with its port where that is not 3260."), portal),
-				rows.Fixed("target", "target", "The target's name."),
+				rows.Checked(rows.Fixed("portal", "portal", "The portal's address, with the port if it is not 3260."), portal),
+				rows.Fixed("target", "target", "The target's name (IQN)."),
 			}},
 			{Name: "esxi", Doc: "A VMware ESXi host, from which VMs are imported.", Settings: append([]settings.Setting{
 				rows.Checked(rows.Required("server", "server", "Name or address of the host."), hostOrAddress), rows.Required("username", "username", "The user to log in as."), port(443),
@@ -129,19 +135,19 @@ var (
 	lvmName       = settings.Matching(`[a-zA-Z0-9][\w.-]*[a-zA-Z0-9]`, "an LVM name of at least two ASCII letters, digits and - _ . that begins and ends with a letter or a digit")
 	storageServer = rows.Checked(rows.Fixed("server", "server", "Name or address of the server."), hostOrAddress)
 	volumeGroup   = rows.Checked(rows.Fixed("volume_group", "vgname", "The volume group's name."), lvmName)
-	// folder is kept without slashes that say nothing.
+	// folder is a path; redundant slashes cause no diff.
 	folder = settings.Setting{
 		Name: "path", Key: "path", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Doc: "The directory's path.",
 		Form: settings.Text{Stored: rows.SectionText, Fold: path.Clean, Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
 	}
-	mountOptions = rows.Checked(rows.Text("options", "options", "Options for the mount, such as `vers=4.2`."), settings.Matching(`[^\s\x{85}\x{a0}]+`, "mount options with commas between them, and no blanks"))
+	mountOptions = rows.Checked(rows.Text("options", "options", "Mount options, such as `vers=4.2`."), settings.Matching(`[^\s\x{85}\x{a0}]+`, "comma-separated mount options without spaces"))
 	monitors     = settings.Setting{
 		Name: "monitors", Key: "monhost", Place: settings.Whole{}, Form: rows.SetOf(settings.NameList, portal),
 		Doc: "The monitor addresses of an external Ceph cluster. Omit it for the cluster's own Ceph.",
 	}
 )
 
-// absolute is a text setting that is a path below the root.
+// absolute restricts a text setting to absolute paths other than /.
 func absolute(s settings.Setting) settings.Setting {
 	return rows.Checked(s, settings.Matching(`/[^;()](?s:.*)`, "an absolute path other than /"))
 }

@@ -9,7 +9,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 )
 
-// TestAccStorage_encryptionKey replaces a storage in the ways of the CLI that send no state to the plan.
+// TestAccStorage_encryptionKey replaces a storage in each way in which the CLI plans without the
+// state.
 func TestAccStorage_encryptionKey(t *testing.T) {
 	t.Parallel()
 	target := acctest.OnlyLab(t, "a real node needs proxmox-backup-client to generate a key")

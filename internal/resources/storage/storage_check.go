@@ -23,13 +23,13 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// storageType is what the plugin of a type of storage accepts.
+// storageType describes what a storage plugin accepts.
 type storageType struct {
-	// content are its content types; PVE drops others without an error.
+	// content lists its content types; PVE silently drops others.
 	content string
-	// options are the attributes of the first level that only some types have.
+	// options lists those of its top-level attributes that only some types have.
 	options string
-	// shared types are always shared, and PVE rejects the parameter that says so.
+	// shared is set for types that are always shared, for which PVE rejects the parameter.
 	shared bool
 }
 
@@ -55,7 +55,7 @@ var storageTypes = map[string]storageType{
 	"esxi":    {content: "import", options: "shared"},
 }
 
-// storageTypeOf is the type of a storage; "" unless it has exactly one.
+// storageTypeOf returns the type of a storage, or "" unless exactly one is set.
 func storageTypeOf(d settings.Document) string {
 	names := slices.DeleteFunc(slices.Collect(maps.Keys(storageTypes)), func(name string) bool { return !settings.IsKnown(d.Values[name]) })
 	if len(names) != 1 {
@@ -64,7 +64,7 @@ func storageTypeOf(d settings.Document) string {
 	return names[0]
 }
 
-// validateStorage refuses what the type of a storage does not have.
+// validateStorage rejects settings that the storage's type does not support.
 func validateStorage(config settings.Document, diags *diag.Diagnostics) {
 	name := storageTypeOf(config)
 	if name == "" {
@@ -89,7 +89,7 @@ func validateStorage(config settings.Document, diags *diag.Diagnostics) {
 		}
 	}
 	if config.Text("name") == "local" && len(config.List("nodes")) > 0 {
-		diags.AddAttributeError(path.Root("nodes"), "The storage local is on every node", "Proxmox VE ignores nodes for it. Remove the attribute.")
+		diags.AddAttributeError(path.Root("nodes"), "Invalid nodes: the storage \"local\" is always on every node", "Proxmox VE ignores nodes for it. Remove the attribute.")
 	}
 	if text := settings.Fields(config.Values["pbs"])["fingerprint"]; settings.IsKnown(text) && !colonFingerprint.MatchString(textfile.Fingerprint(settings.TextOf(text))) {
 		diags.AddAttributeError(path.Root("pbs").AtName("fingerprint"), "Invalid fingerprint", "It must be a SHA-256 fingerprint: 32 hexadecimal bytes with colons between them.")
@@ -119,7 +119,7 @@ func validateContent(config settings.Document, name string, diags *diag.Diagnost
 	}
 }
 
-// sendStorage leaves out that a new storage is shared where its type implies it.
+// sendStorage omits "shared" for a new storage whose type implies it.
 func sendStorage(_ context.Context, _ *proxmox.Client, params url.Values) error {
 	if storageTypes[params.Get("type")].shared {
 		params.Del("shared")
@@ -127,8 +127,8 @@ func sendStorage(_ context.Context, _ *proxmox.Client, params url.Values) error 
 	return nil
 }
 
-// adoptBase keeps an LVM storage from being replaced when a configuration begins to name the
-// base that it has had all along, which is read only once it is configured or imported.
+// adoptBase avoids replacing an LVM storage when the configuration starts to name its existing
+// base. The base is only read once it is configured or imported.
 func adoptBase(ctx context.Context, c *objects.Change) {
 	held, planned := settings.Fields(c.State.Values["lvm"]), settings.Fields(c.Plan.Values["lvm"])
 	if held == nil || !settings.IsNull(held["base"]) || !settings.IsKnown(planned["base"]) {
@@ -144,7 +144,7 @@ func adoptBase(ctx context.Context, c *objects.Change) {
 
 var directoryPath = regexp.MustCompile(`^/[-/a-zA-Z0-9_.@]+$`)
 
-// checkStorage refuses a new storage that PVE would reject, and warns of a change that takes
+// checkStorage rejects a new storage that PVE would reject, and warns of a change that hides
 // volumes from guests. A storage that is created or updated may be used in the same run.
 func checkStorage(ctx context.Context, c *objects.Change) {
 	if !c.Plan.Exists() {
@@ -157,7 +157,7 @@ func checkStorage(ctx context.Context, c *objects.Change) {
 		c.Diags.AddAttributeError(path.Root(name).AtName("path"), "Invalid path of a storage", "It must be absolute, and consist of ASCII letters, digits and - / _ . @")
 	}
 	if isNew && name == "esxi" && settings.IsNull(settings.Fields(c.Config.Values[name])["password_wo"]) {
-		c.Diags.AddAttributeError(path.Root(name).AtName("password_wo"), "Missing password of an ESXi storage", "Proxmox VE creates none without it. Set password_wo.")
+		c.Diags.AddAttributeError(path.Root(name).AtName("password_wo"), "Missing password of an ESXi storage", "Proxmox VE requires one for a new ESXi storage. Set password_wo.")
 	}
 	checkBlockSize(ctx, c)
 	if !isNew {
@@ -167,7 +167,7 @@ func checkStorage(ctx context.Context, c *objects.Change) {
 
 var blockSize = regexp.MustCompile(`^(?i)([1-9]\d{0,8})([km]?)$`)
 
-// checkBlockSize refuses a block size that PVE 9 rejects. PVE 8 passes any to ZFS.
+// checkBlockSize rejects a block size that PVE 9 would reject. PVE 8 passes any value to ZFS.
 func checkBlockSize(ctx context.Context, c *objects.Change) {
 	text := settings.TextOf(settings.Fields(c.Plan.Values["zfspool"])["block_size"])
 	if strings.TrimSpace(text) == "" {
@@ -185,10 +185,11 @@ func checkBlockSize(ctx context.Context, c *objects.Change) {
 	}
 }
 
-// locations are the attributes that PVE changes in place though they say where the volumes are.
+// locations are the attributes that PVE updates in place although they determine where the volumes
+// are.
 var locations = map[string][]string{"rbd": {"pool", "namespace"}, "cifs": {"folder"}, "cephfs": {"folder", "file_system"}}
 
-// warnOfHiddenVolumes names the guests whose volumes an update puts out of their reach.
+// warnOfHiddenVolumes warns of the guests that an update cuts off from their volumes.
 func warnOfHiddenVolumes(ctx context.Context, c *objects.Change, name string) {
 	before, after := settings.Fields(c.State.Values[name]), settings.Fields(c.Plan.Values[name])
 	moved := slices.ContainsFunc(locations[name], func(key string) bool { return !settings.IsSame(before[key], after[key]) })
@@ -198,7 +199,8 @@ func warnOfHiddenVolumes(ctx context.Context, c *objects.Change, name string) {
 	if !moved && !disabled && !newContent && dropped == nil {
 		return
 	}
-	warnOfVolumes(ctx, c, "Changing a storage that guests use", "The change of its location, nodes, content or enabled hides them. Move them to another storage first.",
+	warnOfVolumes(ctx, c, "Changing a storage that guests use", "Changing the storage's location, nodes or content types, or disabling "+
+		"it, hides these volumes. Move them to another storage first.",
 		func(volume proxmox.Volume) bool {
 			guest, listed, _ := c.Client.View.Guest(ctx, int(volume.VMID))
 			return moved || disabled || newContent && !slices.Contains(content, volume.Content) || listed && dropped != nil && dropped(guest.Node)
@@ -210,7 +212,8 @@ var storageDeletion = objects.Deletion{
 	Remedy: "An LVM storage cannot change its base, so create_before_destroy cannot help: replace it in the same run (replace_triggered_by).",
 }
 
-// refuseErasingKey refuses to delete a PBS storage with an encryption key: PVE erases the key.
+// refuseErasingKey rejects deleting a PBS storage with an encryption key, because PVE erases the
+// key.
 func refuseErasingKey(ctx context.Context, c *objects.Change) {
 	if settings.IsNull(c.State.Values["pbs"]) {
 		return
@@ -222,20 +225,22 @@ func refuseErasingKey(ctx context.Context, c *objects.Change) {
 		return
 	}
 	c.Diags.AddError("Cannot delete or replace storage "+name+": that erases its encryption key", fmt.Sprintf(
-		"Proxmox VE erases the encryption key with the storage. Without a copy no backup made with it can be restored, and a new storage has no key, so that its backups are not encrypted.\n\n"+
-			"Copy /etc/pve/priv/storage/%[1]s.enc to a safe place and set allow_encryption_key_deletion = true; before a destroy, apply that first. "+
-			"To give the key to a new storage, run `pvesm set %[1]s --encryption-key FILE` on a node. "+
-			"To stop managing the storage without deleting it, use a removed block with destroy = false.", name))
+		"Proxmox VE erases the encryption key with the storage. Without a copy, no backup encrypted with it can be restored. A new "+
+			"storage has no key, so its backups are not encrypted.\n\nCopy /etc/pve/priv/storage/%[1]s.enc to a safe place and set "+
+			"allow_encryption_key_deletion = true. To destroy the storage, apply that setting first. To give the key to a new "+
+			"storage, run `pvesm set %[1]s --encryption-key FILE` on a node. To stop managing the storage without deleting it, "+
+			"use a removed block with destroy = false.", name))
 }
 
-// storagesOn names the LVM storages whose base is on the storage.
+// storagesOn returns the LVM storages whose base is on the storage.
 func storagesOn(ctx context.Context, c *objects.Change) ([]string, error) {
 	return inuse.NamesWhere(ctx, c.Client, storagesPath, "storage", "storage", func(other proxmox.Object) bool {
 		return strings.HasPrefix(other["base"], c.State.Text("name")+":")
 	})
 }
 
-// warnOfStorageDeletion names what loses a storage, and what PVE deletes with it.
+// warnOfStorageDeletion warns of the guests and jobs that use a storage, and of what PVE deletes
+// with it.
 func warnOfStorageDeletion(ctx context.Context, c *objects.Change) {
 	name := c.State.Text("name")
 	warnOfVolumes(ctx, c, "Deleting a storage that guests use", "Nothing on it is deleted."+inuse.MoveGuestsFirst(c), func(proxmox.Volume) bool { return true })
@@ -244,8 +249,8 @@ func warnOfStorageDeletion(ctx context.Context, c *objects.Change) {
 	pools, err := poolsWith(ctx, c.Client, name)
 	explain.AddWarning(c.Diags, "check which pools have storage "+name, err)
 	if len(pools) > 0 {
-		c.Diags.AddWarning("Deleting a storage that is in pools", fmt.Sprintf("Proxmox VE removes storage %s from these pools: %s. "+
-			"Whoever has access to it through a pool loses that, and a new storage of the same name has to be added again.", name, objects.Listed(pools)))
+		c.Diags.AddWarning("Deleting a storage that is in pools", fmt.Sprintf("Proxmox VE removes storage %s from these pools: %s. Users "+
+			"lose the access that they have through these pools, and a new storage of the same name must be added to them again.", name, objects.Listed(pools)))
 	}
 	if c.Plan.Text("name") != name {
 		jobs, err := inuse.NamesWhere(ctx, c.Client, "/cluster/backup", "", "id", func(job proxmox.Object) bool { return job["storage"] == name })
@@ -257,8 +262,8 @@ func warnOfStorageDeletion(ctx context.Context, c *objects.Change) {
 	warnOfErasedSecret(c)
 }
 
-// warnOfErasedSecret warns where a replacement loses a password or a keyring that the
-// configuration does not have, as after an import.
+// warnOfErasedSecret warns if a replacement loses a password or keyring that is not in the
+// configuration, as after an import.
 func warnOfErasedSecret(c *objects.Change) {
 	name := storageTypeOf(c.Plan)
 	config := settings.Fields(c.Config.Values[name])
@@ -271,11 +276,11 @@ func warnOfErasedSecret(c *objects.Change) {
 	}
 	if secret != "" && settings.IsNull(config[secret]) {
 		c.Diags.AddAttributeWarning(path.Root(name).AtName(secret), "Replacing a storage erases its credentials",
-			fmt.Sprintf("Proxmox VE erases them with storage %s, and the new one cannot log in without. Set %s.", c.State.Text("name"), secret))
+			fmt.Sprintf("Proxmox VE erases them with storage %s, and the new storage cannot log in without them. Set %s.", c.State.Text("name"), secret))
 	}
 }
 
-// poolsWith names the pools that have a storage, of those that the token may see. PVE reports
+// poolsWith returns the pools that contain a storage and that the token can see. PVE returns
 // members for one pool at a time.
 func poolsWith(ctx context.Context, client *proxmox.Client, storage string) ([]string, error) {
 	all, err := inuse.NamesWhere(ctx, client, "/pools", "", "poolid", func(each proxmox.Object) bool { return !inuse.ReservationPool.MatchString(each["poolid"]) })
@@ -292,7 +297,7 @@ func poolsWith(ctx context.Context, client *proxmox.Client, storage string) ([]s
 	return pools, err
 }
 
-// warnOfVolumes names the guests that own affected volumes on the storage of the state.
+// warnOfVolumes warns of the guests that own affected volumes on the storage.
 func warnOfVolumes(ctx context.Context, c *objects.Change, summary, outcome string, affected func(proxmox.Volume) bool) {
 	name := c.State.Text("name")
 	volumes, err := guestVolumesOn(ctx, c.Client, name)
@@ -308,7 +313,8 @@ func warnOfVolumes(ctx context.Context, c *objects.Change, summary, outcome stri
 	}
 }
 
-// guestVolumesOn are the disks on a storage by their guest's id, as far as a node sees them.
+// guestVolumesOn returns the guest volumes on a storage, as the online nodes list them, sorted by
+// VMID.
 func guestVolumesOn(ctx context.Context, client *proxmox.Client, storage string) ([]proxmox.Volume, error) {
 	nodes, err := client.View.Nodes(ctx)
 	if err != nil {

@@ -142,7 +142,7 @@ func TestStorageSettles(t *testing.T) {
 		objecttest.Settle(t, lab, objects[name], configs[name])
 	}
 	for name, object := range objects {
-		objecttest.WantSettled(t, lab, object, configs[name]) // No text has damaged another.
+		objecttest.WantSettled(t, lab, object, configs[name]) // No text has corrupted another storage.
 	}
 	if got := objecttest.StoredObject(t, lab, "/storage/pinned")["fingerprint"]; got != fingerprint {
 		t.Errorf("the fingerprint is %v", got)

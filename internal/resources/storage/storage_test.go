@@ -9,7 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/provider"
 )
 
-// TestStorageTypes makes one of each type, with as little as that needs, and imports it.
+// TestStorageTypes creates and imports a minimal storage of each type.
 func TestStorageTypes(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
@@ -45,7 +45,7 @@ func TestStorageTypes(t *testing.T) {
 	}
 }
 
-// TestStorageInUse warns of guests that lose sight of their volumes.
+// TestStorageInUse expects a warning for guests that would lose access to their volumes.
 func TestStorageInUse(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
