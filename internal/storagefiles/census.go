@@ -10,18 +10,18 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// Census finds the files of the cluster, those of a storage that nodes share once.
+// Census finds files across the cluster. Files on a shared storage are found once.
 type Census struct {
 	Client *proxmox.Client
-	// Node and Storage narrow it down; "" does not.
+	// Node and Storage restrict the search, unless empty.
 	Node, Storage string
-	// Contents are the kinds of content that are looked at.
+	// Contents are the content types to search.
 	Contents []string
-	// Wants tells which files are meant.
+	// Wants selects the files to return.
 	Wants func(proxmox.Volume) bool
 
 	found []Found
-	// shared are the storages that nodes share and that were read.
+	// shared marks the shared storages that have been read.
 	shared map[string]bool
 	missed []missed
 }
@@ -32,7 +32,8 @@ type missed struct {
 	err     error
 }
 
-// Search returns the files, by node and volume id, and what could not be looked at.
+// Search returns the files, sorted by node and volume ID, and an error for each place that could
+// not be read.
 func (c *Census) Search(ctx context.Context) (found []Found, gaps []error, err error) {
 	c.shared = map[string]bool{}
 	nodes, err := c.Client.View.Nodes(ctx)
@@ -53,7 +54,7 @@ func (c *Census) Search(ctx context.Context) (found []Found, gaps []error, err e
 		return nil, nil, err
 	}
 	if c.shared[c.Storage] {
-		return c.found, nil, nil // Any node has shown all there is.
+		return c.found, nil, nil // One node was enough to list the whole storage.
 	}
 	for _, each := range c.missed {
 		if !c.shared[each.storage.Storage] {
@@ -63,10 +64,10 @@ func (c *Census) Search(ctx context.Context) (found []Found, gaps []error, err e
 	return c.found, gaps, nil
 }
 
-// Shared reports whether a storage was read that nodes share.
+// Shared reports whether a storage is shared and has been read.
 func (c *Census) Shared(storage string) bool { return c.shared[storage] }
 
-// on looks at the storages of a node that may hold such files.
+// on searches the storages of a node that may contain such files.
 func (c *Census) on(ctx context.Context, node proxmox.Node) error {
 	if !node.Online() {
 		return errors.New("it is offline")
@@ -95,7 +96,7 @@ func (c *Census) holds(storage proxmox.NodeStorage) bool {
 	return bool(storage.Enabled) && slices.ContainsFunc(c.Contents, storage.Allows) && (c.Storage == "" || c.Storage == storage.Storage)
 }
 
-// read lists the files of one storage, as a node sees them.
+// read lists the files of one storage through a node.
 func (c *Census) read(ctx context.Context, node string, storage proxmox.NodeStorage) ([]Found, error) {
 	if !storage.Active {
 		return nil, errors.New("the storage is not active")

@@ -1,5 +1,5 @@
-// Package storagefiles is what the resources share that are files of storages: how an import
-// finds one, and a list resource all.
+// Package storagefiles finds files on storages for the resources that manage them: one file for an
+// import, and all files for a list resource.
 package storagefiles
 
 import (
@@ -21,24 +21,24 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/listing"
 )
 
-// Found is a file as a node sees it.
+// Found is a file as listed by a node.
 type Found struct {
 	Node string
 	proxmox.Volume
 }
 
-// Identity is that of the file's resource.
+// Identity returns the identity of the file's resource.
 func (f Found) Identity() map[string]attr.Value {
 	return map[string]attr.Value{"volume_id": types.StringValue(f.VolID), "node": types.StringValue(f.Node)}
 }
 
-// Listed is the file as a list resource shows it: a [listing.Candidate].
+// Listed returns the file as a list item. It is a [listing.Candidate].
 func (f Found) Listed(context.Context) (*listing.Item, error) {
 	return &listing.Item{Name: f.VolID + " on " + f.Node, Identity: f.Identity()}, nil
 }
 
-// requested is the file that an import names, by its identity or by an id such as
-// "pve1/local:iso/debian.iso". The node is "" where there is none.
+// requested returns the file that an import names, by identity or by an ID such as
+// "pve1/local:iso/debian.iso". node is "" if none is given.
 func requested(ctx context.Context, req resource.ImportStateRequest, diags *diag.Diagnostics) (node, volid string) {
 	if req.ID == "" {
 		return tfbase.IdentityText(ctx, req.Identity, "node", diags), tfbase.IdentityText(ctx, req.Identity, "volume_id", diags)
@@ -50,8 +50,8 @@ func requested(ctx context.Context, req resource.ImportStateRequest, diags *diag
 	return node, volid
 }
 
-// Import finds the file that is to be imported and writes its identity, or adds an error.
-// parse reads its volume id, and refuses one that is not of the resource's kind.
+// Import finds the file to import and sets its identity, or adds an error. parse parses the volume
+// ID, and rejects one that does not fit the resource type.
 func Import[N any](
 	ctx context.Context, r *tfbase.ResourceBase, req resource.ImportStateRequest, resp *resource.ImportStateResponse, parse func(volid string) (N, error),
 ) (found Found, name N, ok bool) {
@@ -74,8 +74,8 @@ func Import[N any](
 	return found, name, true
 }
 
-// find finds a file by its volume id: on a node or, where none is named, on any that is
-// online, the preferred one first.
+// find looks up a volume ID on a node or, if none is given, on every online node, starting with the
+// preferred one.
 func find(ctx context.Context, client *proxmox.Client, node, preferred, volid string) (Found, error) {
 	nodes, err := candidates(ctx, client, node, preferred)
 	if err != nil {

@@ -7,8 +7,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 )
 
-// TestAccImage_examples applies what users are shown: guests made of images that are
-// loaded in the same apply.
+// TestAccImage_examples applies the documented examples: guests created from images of the same
+// apply.
 func TestAccImage_examples(t *testing.T) {
 	t.Parallel()
 	target := acctest.OnlyLab(t, "the examples load from servers that there are not")

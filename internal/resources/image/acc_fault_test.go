@@ -14,8 +14,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestAccImage_interrupted presses Ctrl-C while the node loads: the task is stopped,
-// nothing is left, and the next apply begins anew.
+// TestAccImage_interrupted sends Ctrl-C during a download. The task is stopped, nothing is left
+// behind, and the next apply starts over.
 func TestAccImage_interrupted(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, acctest.OnlyLab(t, "the task has to be held"))
@@ -29,13 +29,13 @@ func TestAccImage_interrupted(t *testing.T) {
 	acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")
 }
 
-// TestAccImage_outOfTime is the same with a timeout.
+// TestAccImage_outOfTime does the same with a timeout.
 func TestAccImage_outOfTime(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, acctest.OnlyLab(t, "the task has to be held"))
 	_, err := b.Lab.Faults().AddTask(pvelab.TaskFault{Type: "download", Hold: true})
 	acctest.Must(t, err)
-	b.write(b.image("", one, `timeouts = { create = "20s" }`)) // A busy machine has to get to the download.
+	b.write(b.image("", one, `timeouts = { create = "20s" }`)) // Long enough for a busy machine to reach the download.
 	output, err := b.Apply(context.Background())
 	if err == nil {
 		t.Errorf("it is there:\n%s", output)
@@ -46,7 +46,7 @@ func TestAccImage_outOfTime(t *testing.T) {
 	acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")
 }
 
-// TestAccImage_faults survives lost answers of each call that changes something.
+// TestAccImage_faults checks recovery from a lost response to each mutating call.
 func TestAccImage_faults(t *testing.T) {
 	acctest.Long(t, "not in a short round")
 	b := newBench(t, acctest.New(t))
@@ -81,7 +81,7 @@ resource "proxmox_image" "test" {
 	}
 }
 
-// TestAccImage_budget counts the calls for one image, without polls and what a run asks
+// TestAccImage_budget counts the calls for one image, excluding polls and calls that a run makes
 // once for all resources.
 func TestAccImage_budget(t *testing.T) {
 	t.Parallel()

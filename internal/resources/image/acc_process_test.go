@@ -11,7 +11,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 )
 
-// TestAccImage_ofAnotherAlias creates an image and its VM in one apply, by two provider processes.
+// TestAccImage_ofAnotherAlias creates an image and its VM in one apply, using two provider
+// processes.
 func TestAccImage_ofAnotherAlias(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, acctest.New(t))
@@ -35,7 +36,8 @@ resource "proxmox_vm" "test" {
 	b.One(t, b.name)
 }
 
-// TestAccImage_killedWhileUnpacking leaves neither a file on the storage nor a temporary one.
+// TestAccImage_killedWhileUnpacking checks that a kill leaves no file on the storage and no
+// temporary file.
 func TestAccImage_killedWhileUnpacking(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, acctest.New(t))
@@ -74,7 +76,7 @@ resource "proxmox_image" "test" {
 	}
 }
 
-// shortTempDir is short enough for the path of the plugin's socket.
+// shortTempDir returns a directory whose path is short enough for the plugin's socket.
 func shortTempDir(t *testing.T) string {
 	t.Helper()
 	directory, err := os.MkdirTemp("", "tmp")

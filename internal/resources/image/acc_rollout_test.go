@@ -9,8 +9,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 )
 
-// TestAccImage_rollout changes an image and its VM in one apply, from a file that the same
-// apply writes, and then the contents alone.
+// TestAccImage_rollout changes an image and its VM in one apply, from a file that the same apply
+// writes, and then changes only the contents.
 func TestAccImage_rollout(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)

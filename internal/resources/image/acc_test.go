@@ -20,8 +20,8 @@ func TestMain(m *testing.M) { acctest.Main(m) }
 
 const address = "proxmox_image.test"
 
-// bench is a workspace on a target, with files on a server. They are disks of zeroes, and
-// their names are the test's own.
+// bench is a workspace on a target, with files on a server. The files are zero-filled disks with
+// names unique to the test.
 type bench struct {
 	*testing.T
 	*acctest.Target
@@ -43,7 +43,7 @@ func newBench(t *testing.T, target *acctest.Target) *bench {
 	return b
 }
 
-// image is a configuration of an image for import.
+// image renders the configuration of a disk image for import.
 func (b *bench) image(file, content string, more ...string) string {
 	return fmt.Sprintf(`
 resource "proxmox_image" "test" {
@@ -62,7 +62,7 @@ func (b *bench) write(config string) {
 	acctest.Must(b.T, b.Write(b.Provider()+config))
 }
 
-// apply applies and wants an empty plan afterwards; it returns the image.
+// apply applies, expects an empty plan afterwards, and returns the image.
 func (b *bench) apply(config string) cli.Resource {
 	b.Helper()
 	b.write(config)
@@ -79,7 +79,7 @@ func (b *bench) unchanged() {
 	}
 }
 
-// wantFiles wants these files of the test's own on the storage.
+// wantFiles checks which of the test's files are on the storage.
 func (b *bench) wantFiles(want ...string) {
 	b.Helper()
 	var listed []struct {
@@ -97,7 +97,7 @@ func (b *bench) wantFiles(want ...string) {
 	}
 }
 
-// TestAccImage_lifecycle goes once through everything that happens to an image.
+// TestAccImage_lifecycle runs an image through its whole lifecycle.
 func TestAccImage_lifecycle(t *testing.T) {
 	t.Parallel()
 	acctest.EachVersion(t, lifecycle)
@@ -111,7 +111,7 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 	if got, want := fmt.Sprint(first.Values["size_bytes"]), fmt.Sprint(len(disk(one))); got != want {
 		t.Errorf("it has %s bytes, want %s", got, want)
 	}
-	// Another file of the same name takes its place, also where nothing but -replace asks.
+	// A new file of the same name replaces it, even if only -replace requests that.
 	second := b.apply(b.image("", two))
 	if second.Values["sha256"] == first.Values["sha256"] {
 		t.Errorf("the file is %v", second.Values)
@@ -120,7 +120,7 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 	b.unchanged()
 	b.wantFiles(".raw")
 
-	// With a name of its own it is there before the old one goes.
+	// With a different name, the new file is created before the old one is deleted.
 	const early = "lifecycle { create_before_destroy = true }"
 	b.apply(b.image("", two, early))
 	output, err := b.Workspace.Run(context.Background(), "apply", "-auto-approve", "-replace="+address)
@@ -131,7 +131,7 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 	b.apply(b.image("-b", one, early))
 	b.wantFiles("-b.raw")
 
-	// Import: the file is compared with what is configured, and not loaded again.
+	// After an import, the file is verified against the configuration and not downloaded again.
 	acctest.MustRun(t, b.Workspace, "state", "rm", address)
 	output, err = b.Apply(context.Background())
 	if err == nil {
@@ -148,7 +148,7 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 	b.wantFiles()
 }
 
-// TestAccImage_upload brings a local file, and has a VM use it.
+// TestAccImage_upload uploads a local file and uses it in a VM.
 func TestAccImage_upload(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -175,14 +175,14 @@ resource "proxmox_vm" "test" {
 	b.apply(image + vm("proxmox_image.test.volume_id"))
 	b.wantFiles(".iso")
 	acctest.Says(t, acctest.MustRun(t, b.Workspace, "plan", "-replace="+address), "cannot be replaced while it is in a drive")
-	// The VM lets go of it first.
+	// Eject it from the VM first.
 	b.apply(image + vm(`"none"`))
 	acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")
 	b.wantFiles()
 }
 
-// TestAccImage_killed kills the provider after each change that a create makes on the
-// storage. The next apply loads the file, or says how to import the one that is there.
+// TestAccImage_killed kills the provider after each change that a create makes on the storage. The
+// next apply downloads the file, or explains how to import the existing one.
 func TestAccImage_killed(t *testing.T) {
 	acctest.Long(t, "kills many providers")
 	b := newBench(t, acctest.New(t))
@@ -211,7 +211,7 @@ func TestAccImage_killed(t *testing.T) {
 	}
 }
 
-// settle waits for the end of the downloads that a killed provider has begun.
+// settle waits for the downloads that a killed provider started.
 func (b *bench) settle() {
 	b.Helper()
 	for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {

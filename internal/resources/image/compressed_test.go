@@ -12,7 +12,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// rawDisk is what the files of testdata unpack to. The command-line tools made them.
+// rawDisk is the unpacked content of the files in testdata, which were created with the
+// command-line tools.
 var rawDisk = strings.Repeat("boot", 128) + strings.Repeat("\x00", 600<<10) + strings.Repeat("data", 128) + strings.Repeat("\x00", 600<<10)
 
 // qcow2Disk is the header of a qcow2 of 1 GiB.
@@ -39,7 +40,7 @@ func forImport(attributes protocol.Object) protocol.Object {
 	return config
 }
 
-// TestCompressedImages uses a token that may not have the node download anything.
+// TestCompressedImages uses a token without the privilege to download on the node.
 func TestCompressedImages(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)

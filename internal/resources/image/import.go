@@ -13,9 +13,9 @@ import (
 	"terraform-provider-proxmox/internal/storagefiles"
 )
 
-// ImportState takes over a file by its volume id, with the node before it where several
-// nodes have a storage of that name: "pve1/local:iso/debian.iso". Where it comes from is
-// said by the configuration, with which the next apply has PVE compare it.
+// ImportState imports a file by its volume ID. If several nodes have a storage of that name, the
+// node comes first: "pve1/local:iso/debian.iso". The source comes from the configuration, and the
+// next apply has PVE verify the file against it.
 func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	found, file, ok := storagefiles.Import(ctx, &r.ResourceBase, req, resp, splitVolume)
 	if !ok {
@@ -33,7 +33,8 @@ func splitVolume(volid string) (proxmox.File, error) {
 	storage, file, err := codec.SplitVolID(volid)
 	content, name, _ := strings.Cut(file, "/")
 	if _, known := endings[content]; err != nil || !known {
-		err = errors.New("it is not an ISO image, container template or disk image for import: give the volume id, such as local:iso/debian.iso, or node/volume id")
+		err = errors.New("it is not an ISO image, container template or disk image for import: use a volume id such as " +
+			"local:iso/debian.iso, optionally prefixed with \"<node>/\"")
 	}
 	return proxmox.File{Storage: storage, Content: content, Name: name}, err
 }

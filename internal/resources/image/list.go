@@ -23,19 +23,19 @@ type listResource struct{ Resource }
 // NewList returns the list resource.
 func NewList() tflist.ListResource { return &listResource{*New()} }
 
-// filter is which files are asked for.
+// filter selects the files to list.
 type filter struct {
 	Node    types.String `tfsdk:"node"`
 	Storage types.String `tfsdk:"storage"`
 	Content types.String `tfsdk:"content"`
 }
 
-// ListResourceConfigSchema describes what can be asked for.
+// ListResourceConfigSchema defines the filters.
 func (l *listResource) ListResourceConfigSchema(_ context.Context, _ tflist.ListResourceSchemaRequest, resp *tflist.ListResourceSchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Lists disk images for import, ISO images and container templates.\n\n" +
-			"A file on a shared storage is listed once. Files have no ownership marker, so all are listed except seeds: import only your own. A warning names what " +
-			"cannot be read, such as an offline node.",
+		MarkdownDescription: "Lists disk images for import, ISO images and container templates.\n\nA file on a shared storage is listed " +
+			"once. Files have no ownership marker, so all are listed except seeds: import only your own. Anything that cannot be " +
+			"read, such as an offline node, is reported in a warning.",
 		Attributes: map[string]schema.Attribute{
 			"node": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{validators.NodeName()}, MarkdownDescription: "Only files that are available on this node.",
@@ -75,7 +75,7 @@ func isNoSeed(volume proxmox.Volume) bool {
 	return !seed
 }
 
-// candidates are all files, after what could not be read.
+// candidates returns the read errors, followed by all files.
 func candidates(ctx context.Context, census *storagefiles.Census) ([]listing.Candidate, error) {
 	found, gaps, err := census.Search(ctx)
 	if err != nil {

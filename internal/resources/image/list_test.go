@@ -7,7 +7,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestListOfImages lists what is there, but for seeds.
+// TestListOfImages lists all files except seeds.
 func TestListOfImages(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)

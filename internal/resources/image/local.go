@@ -14,14 +14,14 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// localFile is a file of this machine as it was when it was read.
+// localFile describes a local file at the time it was read.
 type localFile struct {
 	Size     int64     `json:"size"`
 	Modified time.Time `json:"modified"`
 	SHA256   string    `json:"sha256"`
 }
 
-// checkFile fails where there is no file that can be read.
+// checkFile returns an error unless path is a regular file.
 func checkFile(path string) error {
 	info, err := os.Stat(path)
 	if err == nil && !info.Mode().IsRegular() {
@@ -30,8 +30,7 @@ func checkFile(path string) error {
 	return err
 }
 
-// readLocal reads a file's digest, unless the file has the size and time of one that is
-// known.
+// readLocal hashes a file, unless its size and modification time match known.
 func readLocal(path string, known localFile) (localFile, error) {
 	if err := checkFile(path); err != nil {
 		return localFile{}, err
@@ -53,8 +52,8 @@ func readLocal(path string, known localFile) (localFile, error) {
 	return localFile{Size: size, Modified: info.ModTime(), SHA256: hex.EncodeToString(digest.Sum(nil))}, err
 }
 
-// diskSize is the virtual size in bytes of a local disk image that is uploaded under a name;
-// 0 where it cannot be told.
+// diskSize returns the virtual size in bytes of a local disk image that is uploaded as name, or 0
+// if it cannot be determined.
 func diskSize(path, name string) int64 {
 	if checkFile(path) != nil {
 		return 0
@@ -81,13 +80,13 @@ func diskSize(path, name string) int64 {
 	return 0
 }
 
-// upload reads a local file from its beginning, and says in the CLI's log how far it is.
+// upload reads a local file from the start and logs its progress.
 type upload struct {
 	ctx  context.Context //nolint:containedctx // It lives as long as a request.
 	path string
 	size int64
 
-	// file is opened at the first read, unless it is given.
+	// file is opened on the first read, unless it is already set.
 	file io.ReadCloser
 	read int64
 }

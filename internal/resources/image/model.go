@@ -44,23 +44,23 @@ type model struct {
 
 // Keys of private state.
 const (
-	// privateHeld is the volume that the resource has, in a plan: when the resource is
-	// replaced, that is planned as a new one, whose name may be the same.
+	// privateHeld stores the resource's current volume during a plan. A replacement is planned as a
+	// new resource, which may have the same file name.
 	privateHeld = "held"
-	// privateLocal is the local file that the volume was made from, or compared with.
+	// privateLocal stores the local file that the volume was uploaded from or compared with.
 	privateLocal = "local"
-	// privateTask is the task that has loaded a file which could not be listed then.
+	// privateTask stores the task that wrote a file which could not be listed afterwards.
 	privateTask = "task"
 )
 
-// file is where the file is, or is to be.
+// file returns the file's current or planned location.
 func (m model) file() proxmox.File {
 	return proxmox.File{
 		Node: m.Node.ValueString(), Storage: m.Storage.ValueString(), Content: m.Content.ValueString(), Name: m.FileName.ValueString(),
 	}
 }
 
-// plannedVolumeID is the volume id of a file that is to be created, known as soon as its parts are.
+// plannedVolumeID returns the volume ID of a new file, which is known as soon as its parts are.
 func (m model) plannedVolumeID() types.String {
 	if m.Storage.IsUnknown() || m.Content.IsUnknown() || m.FileName.IsUnknown() {
 		return types.StringUnknown()
@@ -68,8 +68,8 @@ func (m model) plannedVolumeID() types.String {
 	return types.StringValue(m.file().VolID())
 }
 
-// plannedDigest is the SHA-256 of a file that is to be created, where checksum has it. That
-// of a local file stays unknown: another resource of the run may rewrite the file.
+// plannedDigest returns the SHA-256 of a new file if checksum provides it. For a local file it
+// stays unknown, because another resource in the run may rewrite the file.
 func (m model) plannedDigest() types.String {
 	if digest := m.digest(localFile{}); digest.ValueString() != "" {
 		return digest
@@ -77,7 +77,7 @@ func (m model) plannedDigest() types.String {
 	return types.StringUnknown()
 }
 
-// written is the file as it was written.
+// written returns the volume as it was when it was written.
 func (m model) written() proxmox.Volume {
 	at, err := time.Parse(time.RFC3339, m.CreatedAt.ValueString())
 	if err != nil {
@@ -86,22 +86,22 @@ func (m model) written() proxmox.Volume {
 	return proxmox.Volume{VolID: m.VolumeID.ValueString(), Size: codec.Int(m.SizeBytes.ValueInt64()), CTime: codec.Int(at.Unix())}
 }
 
-// isSeen reports whether it is known how the file was written: not of one that could not
-// be listed after it had been loaded.
+// isSeen reports whether the file's size and creation time are known. They are not if it could not
+// be listed after its creation.
 func (m model) isSeen() bool { return m.CreatedAt.ValueString() != "" }
 
-// see takes over how a storage lists the file.
+// see copies the size and creation time from the storage's listing.
 func (m *model) see(found proxmox.Volume) {
 	m.SizeBytes, m.CreatedAt = types.Int64Value(int64(found.Size)), types.StringValue(found.Written())
 }
 
-// hasSource reports whether it is said where the file comes from.
+// hasSource reports whether a source is configured.
 func (m model) hasSource() bool {
 	return !m.URL.IsNull() || !m.SourceFile.IsNull() || !m.Appliance.IsNull()
 }
 
-// isStaged reports whether the provider downloads or unpacks the file, and then uploads it.
-// A node unpacks only ISO images that it has downloaded, and no xz.
+// isStaged reports whether the provider downloads or unpacks the file, and then uploads it. A node
+// only unpacks ISO images that it downloaded, and never xz.
 func (m model) isStaged() bool {
 	if m.Compression.IsNull() {
 		return m.DownloadBy.ValueString() == "provider"
@@ -109,12 +109,12 @@ func (m model) isStaged() bool {
 	return m.DownloadBy.ValueString() == "provider" || !m.SourceFile.IsNull() || m.Content.ValueString() != "iso" || m.Compression.ValueString() == "xz"
 }
 
-// origin is what the provider reads.
+// origin returns the source that the provider reads itself.
 func (m model) origin() origin {
 	return origin{Download: m.download(), path: m.SourceFile.ValueString(), maxBytes: cmp.Or(m.MaxSizeGiB.ValueInt64(), defaultMaxSizeGiB) << 30}
 }
 
-// capability names the privileges that creating the file takes.
+// capability returns the capability required to create the file.
 func (m model) capability() string {
 	if m.URL.IsNull() || m.isStaged() || m.DownloadBy.IsUnknown() || m.Compression.IsUnknown() {
 		return "image"
@@ -122,7 +122,7 @@ func (m model) capability() string {
 	return "image.url"
 }
 
-// sourceName is the file name of the source, unknown or null like it.
+// sourceName returns the file name of the source. It is unknown or null if the source is.
 func (m model) sourceName() types.String {
 	switch {
 	case !m.Appliance.IsNull():
@@ -141,7 +141,7 @@ func (m model) sourceName() types.String {
 	return types.StringValue(path.Base(from.Path))
 }
 
-// source is where the file comes from. Of a local one the digest is known.
+// source returns the file's source. For a local file, local supplies the size and digest.
 func (m model) source(ctx context.Context, local localFile) proxmox.Source {
 	switch {
 	case !m.Appliance.IsNull():
@@ -154,7 +154,7 @@ func (m model) source(ctx context.Context, local localFile) proxmox.Source {
 	return m.download()
 }
 
-// download is the source of a file with a URL, and empty for any other one.
+// download returns the source of a file with a URL, and is empty for any other file.
 func (m model) download() proxmox.Download {
 	algorithm, checksum, _ := strings.Cut(m.Checksum.ValueString(), ":")
 	return proxmox.Download{
@@ -163,7 +163,7 @@ func (m model) download() proxmox.Download {
 	}
 }
 
-// digest is the SHA-256 of the file, as far as it is known.
+// digest returns the file's SHA-256, or null if it is not known.
 func (m model) digest(local localFile) types.String {
 	checksum, isSHA256 := strings.CutPrefix(m.Checksum.ValueString(), "sha256:")
 	switch {

@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
-// endings are the extensions that PVE takes, by content, and how messages list them.
+// endings maps each content type to the extensions that PVE accepts, and their list for messages.
 var endings = map[string]struct {
 	form *regexp.Regexp
 	are  string
@@ -42,8 +42,8 @@ func (d *draft) planName(ctx context.Context) {
 	}
 }
 
-// defaultName is the source's name without the extension of its compression. A disk image
-// that is called .img, and passes through the provider, gets the extension of its format.
+// defaultName returns the source's name without its compression extension. A disk image named .img
+// that the provider uploads gets the extension of its format.
 func (d *draft) defaultName(ctx context.Context) types.String {
 	source := d.config.sourceName()
 	name := source.ValueString()
@@ -69,7 +69,7 @@ func (d *draft) defaultName(ctx context.Context) types.String {
 	case strings.TrimSuffix(held, filepath.Ext(held)) == stem:
 		return d.state.FileName
 	}
-	return types.StringUnknown() // It is replaced, and planned again as a new one.
+	return types.StringUnknown() // The file is replaced, and then planned again as a new one.
 }
 
 func (d *draft) nameByFormat(ctx context.Context, stem string) types.String {
@@ -81,24 +81,26 @@ func (d *draft) nameByFormat(ctx context.Context, stem string) types.String {
 		return types.StringValue(stem + formatOf(head))
 	}
 	if !errors.Is(err, fs.ErrNotExist) {
-		d.diags.AddError("Cannot read the format of "+d.config.origin().String(), err.Error()+".\n\nWith a file_name that ends in .qcow2 or .raw, the plan does not read it.")
+		d.diags.AddError("Cannot read the format of "+d.config.origin().String(), err.Error()+".\n\nSet a file_name that ends in .qcow2 or .raw, so that the "+
+			"plan does not need to read the file.")
 	}
 	return types.StringUnknown()
 }
 
-// checkCompression refuses a compression that whoever gets the file cannot unpack.
+// checkCompression rejects a compression that the node or the provider, whichever fetches the file,
+// cannot unpack.
 func (d *draft) checkCompression() bool {
 	c, problem := d.config, ""
 	switch compression := c.Compression.ValueString(); {
 	case compression == "" || c.Content.IsUnknown():
 	case c.URL.IsNull() && c.SourceFile.IsNull():
-		problem = "It needs url or source_file."
+		problem = "compression requires url or source_file."
 	case c.Content.ValueString() == "vztmpl":
-		problem = "Container templates stay compressed on the storage: leave compression out."
+		problem = "Container templates stay compressed on the storage: omit compression."
 	case compression == "lzo" && c.isStaged():
 		problem = "Only the node unpacks lzo, and only an ISO image that it downloads. Use gz, xz, zst or bz2."
 	case c.DownloadBy.ValueString() == "node" && c.isStaged():
-		problem = "The node unpacks only ISO images, and no xz. Leave download_by out, and the provider downloads and unpacks it."
+		problem = "The node unpacks only ISO images, and does not support xz. Omit download_by, so that the provider downloads and unpacks the file."
 	}
 	if problem != "" {
 		d.diags.AddAttributeError(path.Root("compression"), "Cannot unpack the image", problem)
@@ -106,7 +108,7 @@ func (d *draft) checkCompression() bool {
 	return problem == ""
 }
 
-// checkName refuses a name that PVE would refuse, or change.
+// checkName rejects a name that PVE would reject or change.
 func (d *draft) checkName() {
 	name, content := d.plan.FileName, d.plan.Content
 	switch {
@@ -118,10 +120,10 @@ func (d *draft) checkName() {
 		d.diags.AddAttributeError(path.Root("file_name"), fmt.Sprintf("%q is not a valid file name", name.ValueString()),
 			"It was derived from the source. Set file_name to a name of letters, digits, underscores, dots and hyphens.")
 	case !endings[content.ValueString()].form.MatchString(name.ValueString()):
-		detail := "Files of the content " + content.ValueString() + " end in " + endings[content.ValueString()].are + "."
+		detail := "Files of content type " + content.ValueString() + " end in " + endings[content.ValueString()].are + "."
 		switch packed := packedEnding.FindStringSubmatch(name.ValueString()); {
 		case packed != nil && content.ValueString() != "vztmpl":
-			detail += fmt.Sprintf(" To unpack it, set compression = %q, and leave that extension out of file_name.", packed[1])
+			detail += fmt.Sprintf(" To unpack it, set compression = %q, and omit that extension from file_name.", packed[1])
 		case content.ValueString() == "import":
 			detail += " A cloud image that ends in .img is usually a qcow2 (check with `qemu-img info`): set file_name to the name with .qcow2."
 		default:

@@ -19,8 +19,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// ModifyPlan decides whether the file is loaded, or another one, and checks that it can be.
-// A plan that changes nothing makes no call.
+// ModifyPlan decides whether the file is created or replaced, and checks that this is possible. An
+// empty plan makes no API call.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if req.Plan.Raw.IsNull() {
 		r.MayChange(ctx, req, resp)
@@ -51,22 +51,22 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	resp.RequiresReplace = append(resp.RequiresReplace, d.replaces...)
 }
 
-// draft is a plan being made.
+// draft is a plan under construction.
 type draft struct {
 	config, state, plan model
 	creates             bool
 	replaces            path.Paths
 	// held is the volume of the resource that this one replaces.
 	held string
-	// local is what is known of the local file that the volume was made from.
+	// local describes the local file that the volume was uploaded from.
 	local localFile
 	diags *diag.Diagnostics
 }
 
-// replace plans another file, since an attribute says so.
+// replace marks an attribute as forcing replacement.
 func (d *draft) replace(attribute string) { d.replaces.Append(path.Root(attribute)) }
 
-// planNode plans the node. Another one is another file, unless nodes share the storage.
+// planNode plans the node. Changing it forces replacement, unless the storage is shared.
 func (d *draft) planNode(ctx context.Context, r *Resource) {
 	switch {
 	case !d.config.Node.IsNull():
@@ -92,7 +92,7 @@ func (d *draft) planNode(ctx context.Context, r *Resource) {
 	}
 }
 
-// planFile plans what is told of the file, and whether it is another one.
+// planFile plans the computed attributes, and whether the file is replaced.
 func (d *draft) planFile(ctx context.Context) {
 	if d.creates {
 		d.checkLocal(ctx)
@@ -110,8 +110,8 @@ func (d *draft) planFile(ctx context.Context) {
 	}
 }
 
-// checkLocal refuses a local file that cannot be uploaded. One that is missing may be written
-// by another resource of the same run.
+// checkLocal rejects a local file that cannot be uploaded. A missing file is only a warning, since
+// another resource in the same run may write it.
 func (d *draft) checkLocal(ctx context.Context) {
 	if d.config.SourceFile.IsNull() || d.config.SourceFile.IsUnknown() {
 		return
@@ -129,15 +129,15 @@ func (d *draft) checkLocal(ctx context.Context) {
 }
 
 func (d *draft) warnMissing() {
-	detail := d.config.SourceFile.ValueString() + " has to exist by the time of the upload, or the apply fails there. " +
-		"If another resource writes it, name that resource in depends_on; otherwise correct the path before you apply."
+	detail := d.config.SourceFile.ValueString() + " must exist by the time of the upload, or the apply fails. If another resource " +
+		"writes it, add that resource to depends_on; otherwise correct the path before you apply."
 	if !d.creates {
 		detail += " Without create_before_destroy, the old image and the guests that this plan replaces are destroyed before the upload."
 	}
 	d.diags.AddAttributeWarning(path.Root("source_file"), "The source file does not exist yet", detail)
 }
 
-// compare finds out whether what is configured is another file than the one that is there.
+// compare forces replacement if the configuration describes a different file than the existing one.
 func (d *draft) compare() {
 	for attribute, values := range map[string][2]types.String{
 		"storage": {d.state.Storage, d.plan.Storage}, "content": {d.state.Content, d.plan.Content}, "file_name": {d.state.FileName, d.plan.FileName},
@@ -150,7 +150,7 @@ func (d *draft) compare() {
 	case !d.config.SourceFile.IsNull():
 		d.compareLocal()
 	case d.config.URL.IsNull():
-		// An appliance is told by its name; without a source it is the file that was imported.
+		// An appliance is identified by its name. Without a source, the imported file is kept.
 	case !d.config.Compression.Equal(d.state.Compression) && was.URL != "":
 		d.replace("compression")
 	default:
@@ -158,9 +158,8 @@ func (d *draft) compare() {
 	}
 }
 
-// compareURL compares what a URL has. Equal checksums tell that it is the same, and others
-// of the same kind that it is not. Where there are none to compare the URL decides, and PVE
-// verifies the file if it can.
+// compareURL compares a URL source. If both checksums use the same algorithm, they decide whether
+// the file is the same. Otherwise the URL decides, and PVE verifies the file if it can.
 func (d *draft) compareURL(was proxmox.Download) {
 	is := d.config.download()
 	switch {
@@ -178,8 +177,7 @@ func (d *draft) compareURL(was proxmox.Download) {
 	}
 }
 
-// compareLocal compares the contents of a local file with those that were uploaded or,
-// after an import, with those that it had then.
+// compareLocal compares a local file's contents with those at the time of the upload or import.
 func (d *draft) compareLocal() {
 	if d.config.SourceFile.IsUnknown() {
 		d.replace("source_file")
@@ -195,7 +193,7 @@ func (d *draft) compareLocal() {
 		d.diags.AddAttributeWarning(path.Root("source_file"), "The file cannot be compared with its source", err.Error()+". It is treated as unchanged.")
 		return
 	}
-	if !d.config.Compression.IsNull() { // The state has digest and size of the unpacked file.
+	if !d.config.Compression.IsNull() { // The state has the digest and size of the unpacked file.
 		if d.local.SHA256 != "" && d.local.SHA256 != found.SHA256 {
 			d.replace("sha256")
 		}
@@ -207,14 +205,14 @@ func (d *draft) compareLocal() {
 	}
 }
 
-// renamesSource reports whether source_file names another file than before. Its directory
-// alone may differ from one machine to the next.
+// renamesSource reports whether the base name of source_file changed. The directory may differ
+// between machines.
 func (d *draft) renamesSource() bool {
 	return !d.state.SourceFile.IsNull() && !d.state.sourceName().Equal(d.config.sourceName())
 }
 
-// verifies reports whether an update has PVE compare the file with its source: where that
-// is new to it, as after an import, or has another kind of checksum.
+// verifies reports whether an update has PVE compare the file with its source. It does if the
+// source is new, as after an import, or has a different kind of checksum.
 func (d *draft) verifies() bool { return verifies(d.state, d.plan) }
 
 func verifies(state, plan model) bool {
@@ -222,12 +220,12 @@ func verifies(state, plan model) bool {
 		return state.Appliance.IsNull()
 	}
 	if plan.isStaged() && !state.SHA256.IsNull() && state.SHA256.Equal(plan.digest(localFile{})) {
-		return false // The provider has hashed it.
+		return false // The provider already hashed it.
 	}
 	return plan.Compression.IsNull() && !plan.Checksum.IsNull() && !strings.EqualFold(plan.Checksum.ValueString(), state.Checksum.ValueString())
 }
 
-// check checks that the file can be put where it is to be.
+// check checks that the file can be stored at its planned location.
 func (r *Resource) check(ctx context.Context, d *draft) {
 	client, node, storage, content := r.Data.Client, d.plan.Node.ValueString(), d.plan.Storage.ValueString(), d.plan.Content.ValueString()
 	if node == "" || !tfbase.CheckNode(ctx, client, node, path.Root("node"), d.diags) || storage == "" || content == "" {
@@ -259,8 +257,8 @@ func (r *Resource) check(ctx context.Context, d *draft) {
 	}
 }
 
-// announce lets the guests that are planned after the image refer to its volume. Where the
-// node, or whether nodes share the storage, is not known yet, the apply checks it.
+// announce lets guests that are planned after the image refer to its volume. If the node, or
+// whether the storage is shared, is not known yet, the apply checks it.
 func (d *draft) announce(ctx context.Context, client *proxmox.Client) {
 	if d.plan.VolumeID.IsUnknown() {
 		return
@@ -278,7 +276,7 @@ func (d *draft) announce(ctx context.Context, client *proxmox.Client) {
 	client.View.PlanFile(planned)
 }
 
-// checkVersion refuses what Proxmox VE 8 does not know.
+// checkVersion rejects files that the cluster's PVE version does not support.
 func (r *Resource) checkVersion(ctx context.Context, d *draft) {
 	if !strings.HasSuffix(d.plan.FileName.ValueString(), ".tar") {
 		return
@@ -287,11 +285,11 @@ func (r *Resource) checkVersion(ctx context.Context, d *draft) {
 	explain.AddError(d.diags, "read the version of Proxmox VE", err)
 	if err == nil && !version.AtLeast(9, 1) {
 		d.diags.AddAttributeError(path.Root("file_name"), "Uncompressed container templates require Proxmox VE 9.1",
-			"The cluster has "+version.String()+". Give one that ends in .tar.gz, .tar.xz, .tar.zst or .tar.bz2.")
+			"The cluster runs "+version.String()+". Use a template that ends in .tar.gz, .tar.xz, .tar.zst or .tar.bz2.")
 	}
 }
 
-// checkAppliance refuses a template that is not in PVE's list.
+// checkAppliance rejects a template that is not in PVE's appliance list.
 func (r *Resource) checkAppliance(ctx context.Context, d *draft) {
 	name := d.config.Appliance.ValueString()
 	offered, err := r.Data.Client.View.Appliances(ctx, d.plan.Node.ValueString())
@@ -311,7 +309,7 @@ func (r *Resource) checkAppliance(ctx context.Context, d *draft) {
 	}
 	detail := "Run `pveam update` on the node to refresh the list, and `pveam available` to show it. A new version replaces the older one in the list."
 	if len(others) > 0 {
-		detail = "It has " + strings.Join(others, ", ") + ". " + detail
+		detail = "The list has " + strings.Join(others, ", ") + ". " + detail
 	}
 	d.diags.AddAttributeError(path.Root("appliance"), "The appliance list of node "+d.plan.Node.ValueString()+" has no "+name, detail)
 }

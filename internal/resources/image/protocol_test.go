@@ -27,7 +27,7 @@ func newLab(t *testing.T) *protocol.Lab {
 	return protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{"defaults": protocol.Object{"node": "pve1"}})
 }
 
-// serve has files on a server of this machine, by their paths.
+// serve serves files by path from a local server.
 func serve(t *testing.T, files map[string]string) string {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -47,14 +47,14 @@ func sha256of(text string) string {
 	return "sha256:" + hex.EncodeToString(sum[:])
 }
 
-// iso is a configuration for an ISO image.
+// iso returns the configuration of an ISO image.
 func iso(attributes protocol.Object) protocol.Object {
 	config := protocol.Object{"storage": "local", "content": "iso"}
 	maps.Copy(config, attributes)
 	return config
 }
 
-// apply applies without errors, and with nothing left to do.
+// apply applies, and expects no diagnostics and an empty plan afterwards.
 func apply(t *testing.T, image *protocol.Resource, config protocol.Object) {
 	t.Helper()
 	if diagnostics := image.Apply(t, config); len(diagnostics) != 0 {
@@ -68,7 +68,7 @@ func apply(t *testing.T, image *protocol.Resource, config protocol.Object) {
 	}
 }
 
-// files are the volume ids of a node's storage, of those that begin so.
+// files returns the volume IDs on a storage that start with prefix.
 func files(t *testing.T, lab *protocol.Lab, storage, prefix string) []string {
 	t.Helper()
 	var listed []struct {
@@ -92,7 +92,7 @@ func wantFiles(t *testing.T, lab *protocol.Lab, prefix string, want ...string) {
 	}
 }
 
-// TestSources loads a file from each source, tells what is known of it, and deletes it.
+// TestSources creates a file from each kind of source, checks its attributes, and deletes it.
 func TestSources(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -141,7 +141,7 @@ func TestSources(t *testing.T) {
 	}
 }
 
-// TestOtherSource holds which other source is another file, and which the same.
+// TestOtherSource checks which source changes force replacement.
 func TestOtherSource(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -204,7 +204,7 @@ func TestOtherSource(t *testing.T) {
 	}
 }
 
-// TestWrongSource: what an existing file is to be compared with may be another one.
+// TestWrongSource checks that an update fails if the existing file differs from its new source.
 func TestWrongSource(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -220,7 +220,7 @@ func TestWrongSource(t *testing.T) {
 	}
 }
 
-// TestRefusedPlans holds what is found out before anything is loaded.
+// TestRefusedPlans checks the errors that are reported before anything is downloaded.
 func TestRefusedPlans(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -257,7 +257,7 @@ func TestRefusedPlans(t *testing.T) {
 	diagnostics.Single(t, "the API token lacks privileges", "Datastore.AllocateTemplate on /storage/local", "Sys.AccessNetwork on /nodes/pve1")
 }
 
-// TestLimitsOfProxmoxVE8 are told in the plan.
+// TestLimitsOfProxmoxVE8 checks that the plan reports features that PVE 8 lacks.
 func TestLimitsOfProxmoxVE8(t *testing.T) {
 	t.Parallel()
 	config := protocol.Object{"storage": "local", "content": "vztmpl", "url": "https://images.example.com/a.tar", "node": "pve1"}
@@ -269,8 +269,8 @@ func TestLimitsOfProxmoxVE8(t *testing.T) {
 	}
 }
 
-// TestLoadFails: nothing is left of what does not come to its end, and the next apply
-// begins anew.
+// TestLoadFails checks that a failed download leaves nothing behind, and that the next apply starts
+// over.
 func TestLoadFails(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -294,13 +294,13 @@ func TestLoadFails(t *testing.T) {
 	apply(t, lab.Manage(t, kind), iso(protocol.Object{"url": server + "/a.iso", "checksum": sha256of("one")}))
 }
 
-// TestFileOfSomebodyElse is left alone, whenever it comes.
+// TestFileOfSomebodyElse checks that an unmanaged file is left alone, whenever it appears.
 func TestFileOfSomebodyElse(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
 	server := serve(t, map[string]string{"/a.iso": "one"})
 	config := iso(protocol.Object{"url": server + "/a.iso", "checksum": sha256of("one")})
-	// The very same file comes between plan and apply.
+	// An identical file appears between plan and apply.
 	image := lab.Manage(t, kind)
 	plan, _ := image.Plan(t, config)
 	protocol.Must(t, lab.Hand.UploadImage(t.Context(), "pve1", "local:iso/a.iso", []byte("one")))
@@ -309,10 +309,10 @@ func TestFileOfSomebodyElse(t *testing.T) {
 	if image.State != nil {
 		t.Errorf("it is taken over: %v", image.State)
 	}
-	// Another one takes the place of ours.
+	// The managed file is replaced by a different one.
 	config["file_name"] = "b.iso"
 	apply(t, image, config)
-	lab.Clock().Skew(time.Minute) // PVE tells seconds.
+	lab.Clock().Skew(time.Minute) // PVE's timestamps have a resolution of one second.
 	protocol.Must(t, lab.Hand.UploadImage(t.Context(), "pve1", "local:iso/b.iso", []byte("two")))
 	lab.NextRun(t)
 	image.Refresh(t).Single(t, "local:iso/b.iso was changed outside Terraform")
@@ -329,7 +329,8 @@ func TestFileOfSomebodyElse(t *testing.T) {
 	}
 }
 
-// TestDownloadOfSomebodyElse is waited for, and not stopped. What it has loaded is theirs.
+// TestDownloadOfSomebodyElse checks that another client's download is waited for and not stopped,
+// and that its file is not adopted.
 func TestDownloadOfSomebodyElse(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -358,7 +359,7 @@ func TestDownloadOfSomebodyElse(t *testing.T) {
 	wantFiles(t, lab, "iso/a", "local:iso/a.iso")
 }
 
-// TestImageInUse stays as long as a VM has it in a drive, whoever's.
+// TestImageInUse checks that an image is kept while any VM has it in a drive.
 func TestImageInUse(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -374,7 +375,8 @@ func TestImageInUse(t *testing.T) {
 	}
 }
 
-// TestSharedImage is there for all nodes: another one changes nothing.
+// TestSharedImage checks that changing the node of an image on a shared storage does not replace
+// it.
 func TestSharedImage(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -393,7 +395,7 @@ func TestSharedImage(t *testing.T) {
 		t.Error(diagnostics)
 	}
 
-	// Where each node is to load a copy, one does.
+	// If each node is asked to download a copy, only one does.
 	id, err := lab.Faults().AddTask(pvelab.TaskFault{Type: "download", Hold: true})
 	protocol.Must(t, err)
 	loading := make(chan protocol.Diagnostics)
@@ -409,7 +411,7 @@ func TestSharedImage(t *testing.T) {
 	}
 }
 
-// TestImportOfAnImage takes over what is there, and has PVE compare it with the source.
+// TestImportOfAnImage imports an existing file, and has PVE verify it against the source.
 func TestImportOfAnImage(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)

@@ -1,4 +1,4 @@
-// Package image is proxmox_image, a file on a storage that guests are made from.
+// Package image implements proxmox_image, a file on a storage that guests are created from.
 package image
 
 import (
@@ -23,18 +23,18 @@ import (
 
 var _ tfbase.Importable = (*Resource)(nil)
 
-// Resource is proxmox_image.
+// Resource implements proxmox_image.
 type Resource struct{ tfbase.ResourceBase }
 
 // New returns the resource.
 func New() *Resource {
-	// On a storage that nodes share another one may look after the file.
+	// On a shared storage, the node can change without replacing the file.
 	return &Resource{tfbase.ResourceBase{Name: "image", MutableIdentity: true}}
 }
 
-// Create loads the file. Until it is whole there is nothing to keep in mind: PVE removes
-// what it has of one that is stopped, and a run that is killed leaves the whole file or
-// none. That is found at the next plan, which says how to import it.
+// Create downloads or uploads the file. Nothing needs saving until it is complete: PVE removes a
+// partial file when its task is stopped, and a killed run leaves either the whole file or none. The
+// next plan finds such a file and explains how to import it.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	plan, client := tfbase.Begin[model](ctx, r.Data, req.Plan, &resp.Diagnostics)
 	if client == nil {
@@ -86,7 +86,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	plan.identify(ctx, resp.Identity, &resp.Diagnostics)
 }
 
-// Read looks whether the file is still there, and the one that it was.
+// Read checks that the file still exists and is unchanged.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	state, client := tfbase.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
 	if client == nil {
@@ -107,7 +107,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	case err != nil && !apierrors.IsNotFound(err):
 		explain.AddError(&resp.Diagnostics, "read "+volid, err)
 	case !there:
-		resp.Diagnostics.AddWarning(volid+" is gone", "The next apply downloads or uploads it again.")
+		resp.Diagnostics.AddWarning(volid+" no longer exists", "The next apply downloads or uploads it again.")
 		resp.State.RemoveResource(ctx)
 	case !state.isSeen():
 		by, _ := tfbase.GetPrivate[codec.UPID](ctx, req.Private, privateTask, &resp.Diagnostics)
@@ -121,8 +121,8 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 }
 
-// isLoaded reports whether a file that could not be listed when it was loaded is the one
-// that there is, and adds a warning where nothing proves it.
+// isLoaded reports whether the existing file is the one that this resource created but could not
+// list at the time. It adds a warning if that cannot be verified.
 func isLoaded(ctx context.Context, client *proxmox.Client, by codec.UPID, file proxmox.File, found proxmox.Volume, diags *diag.Diagnostics) bool {
 	is, err := false, error(nil)
 	if !by.IsZero() {
@@ -137,11 +137,11 @@ func isLoaded(ctx context.Context, client *proxmox.Client, by codec.UPID, file p
 	return is
 }
 
-// otherFile says what can be done where another file has taken the place of ours.
+// otherFile is the remedy for a file that was replaced outside Terraform.
 const otherFile = "The file is left unchanged. To keep it, remove the resource from the state (`terraform state rm`) and import it. To download or upload it again, " +
 	"delete the file in Proxmox VE."
 
-// Update has PVE compare the file with a source that is new to it. Nothing else changes.
+// Update has PVE verify the file against a new source. The file itself never changes.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	plan := tfbase.Get[model](ctx, req.Plan, &resp.Diagnostics)
 	state, client := tfbase.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
@@ -160,7 +160,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		}
 		explain.AddError(&resp.Diagnostics, "compare "+plan.VolumeID.ValueString()+" with its source", err)
 	}
-	// Of a compressed file nothing else tells that it has changed since the upload.
+	// For a compressed file, the stored digest is the only way to detect a change since the upload.
 	held, _ := tfbase.GetPrivate[localFile](ctx, req.Private, privateLocal, &resp.Diagnostics)
 	if local, err := readLocal(plan.SourceFile.ValueString(), localFile{}); err == nil && (plan.Compression.IsNull() || held.SHA256 == "" || held.SHA256 == local.SHA256) {
 		tfbase.SetPrivate(ctx, resp.Private, privateLocal, local, &resp.Diagnostics)
@@ -172,8 +172,8 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	plan.identify(ctx, resp.Identity, &resp.Diagnostics)
 }
 
-// Delete deletes the file, unless somebody has put another one in its place, or may have,
-// or a VM has it in a drive. It returns without an error where it is gone.
+// Delete deletes the file, unless it was or may have been replaced outside Terraform, or a VM has
+// it in a drive. It succeeds if the file is already gone.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	state, client := tfbase.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
 	if client == nil {
@@ -205,8 +205,8 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	explain.AddError(&resp.Diagnostics, action, err)
 }
 
-// isUsed reports whether VMs have an ISO image in their drives, or may have it, and adds
-// the error. Disk images and templates are copied: nobody names them afterwards.
+// isUsed reports whether VMs have or may have an ISO image in a drive, and adds the error. Disk
+// images and templates are copied, so no guest refers to them afterwards.
 func isUsed(ctx context.Context, client *proxmox.Client, node, volid string, diags *diag.Diagnostics) bool {
 	users, err := seedconfig.Users(ctx, client, node, volid)
 	if err != nil {
@@ -223,11 +223,12 @@ func isUsed(ctx context.Context, client *proxmox.Client, node, volid string, dia
 	for i, user := range users {
 		names[i] = user.String()
 	}
-	diags.AddError(volid+" is in use", "These VMs have it in a drive: "+strings.Join(names, "; ")+". Eject it, and apply again. To replace the image without that, give the new one another file_name, and set create_before_destroy in lifecycle.")
+	diags.AddError(volid+" is in use", "These VMs have it in a drive: "+strings.Join(names, "; ")+". Eject it, and apply again. To replace the image without "+
+		"ejecting it, give the new one a different file_name, and set create_before_destroy in lifecycle.")
 	return true
 }
 
-// addLoadError says why a file was not loaded.
+// addLoadError reports why a download or upload failed.
 func addLoadError(diags *diag.Diagnostics, file proxmox.File, err error) {
 	var exists *proxmox.FileExistsError
 	switch {
@@ -241,13 +242,14 @@ func addLoadError(diags *diag.Diagnostics, file proxmox.File, err error) {
 	}
 }
 
-// addExists says how to go on where there is a file of the same name.
+// addExists reports that a file of the same name exists, with the remedy.
 func addExists(diags *diag.Diagnostics, exists *proxmox.FileExistsError) {
 	file, found := exists.File, ""
 	if exists.Found.VolID != "" {
 		found = fmt.Sprintf("It has %d bytes and was written at %s. ", int64(exists.Found.Size), exists.Found.Written())
 	}
-	diags.AddAttributeError(path.Root("file_name"), fmt.Sprintf("%s exists already on node %s", file.VolID(), file.Node),
+	diags.AddAttributeError(path.Root("file_name"), fmt.Sprintf("%s already exists on node %s", file.VolID(), file.Node),
 		found+"An existing file is never overwritten or adopted.\n\n"+
-			"If it is the right file, for instance from an interrupted apply, import it with the address of this resource:\n  terraform import <address> "+file.Node+"/"+file.VolID()+"\nOtherwise choose another file_name. With create_before_destroy, the new image needs another name than the old one.")
+			"If it is the right file, for instance from an interrupted apply, import it with the address of this resource:\n  terraform import <address> "+file.Node+"/"+file.VolID()+"\nOtherwise choose a different file_name. With "+
+			"create_before_destroy, the new image needs a different name than the old one.")
 }

@@ -21,11 +21,12 @@ var (
 	sources      = path.Expressions{path.MatchRoot("url"), path.MatchRoot("source_file"), path.MatchRoot("appliance")}
 	urlForm      = regexp.MustCompile(`^https?://[^/\s]+/\S+$`)
 	checksumForm = regexp.MustCompile(`^(md5:[0-9a-fA-F]{32}|sha1:[0-9a-fA-F]{40}|sha224:[0-9a-fA-F]{56}|sha256:[0-9a-fA-F]{64}|sha384:[0-9a-fA-F]{96}|sha512:[0-9a-fA-F]{128})$`)
-	// nameForm is what PVE leaves as it is: it puts underscores for all else.
+	// nameForm matches the names that PVE stores unchanged. It replaces other characters with
+	// underscores.
 	nameForm = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
 )
 
-// Schema describes the resource.
+// Schema defines the resource's schema.
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	ofURL := stringvalidator.AlsoRequires(path.MatchRoot("url"))
 	resp.Schema = schema.Schema{
@@ -67,8 +68,9 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			},
 			"compression": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{stringvalidator.OneOf("gz", "xz", "zst", "bz2", "lzo")},
-				MarkdownDescription: "The compression of the disk image or ISO image at `url` or in `source_file`: `gz`, `xz`, `zst` or `bz2`, and `lzo` for an ISO image that the node downloads. " +
-					"The file is stored unpacked. Proxmox VE unpacks only ISO images from a URL, and no `xz`; everything else the provider downloads, unpacks and uploads.",
+				MarkdownDescription: "The compression of the disk image or ISO image at `url` or in `source_file`: `gz`, `xz`, `zst` or " +
+					"`bz2`, and `lzo` for an ISO image that the node downloads. The file is stored unpacked. Proxmox VE unpacks " +
+					"only ISO images from a URL, and not `xz`; the provider downloads, unpacks and uploads everything else.",
 			},
 			"download_by": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{ofURL, stringvalidator.OneOf("node", "provider")},
@@ -103,7 +105,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 	}
 }
 
-// IdentitySchema describes what identifies the file.
+// IdentitySchema defines the file's identity.
 func (r *Resource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
 	resp.IdentitySchema = identityschema.Schema{Attributes: map[string]identityschema.Attribute{
 		"volume_id": identityschema.StringAttribute{RequiredForImport: true, Description: "The file's volume id, such as local:iso/debian.iso."},

@@ -9,14 +9,14 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestImageThatCannotBeSeen is kept in the state.
+// TestImageThatCannotBeSeen checks that an image that cannot be listed stays in the state.
 func TestImageThatCannotBeSeen(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
 	image := lab.Manage(t, kind)
 	config := iso(protocol.Object{"url": serve(t, map[string]string{"/a.iso": "one"}) + "/a.iso"})
 	const contents = "/nodes/pve1/storage/local/content"
-	// The list fails right after the load: the next refresh tells the size.
+	// Listing fails right after the download, so the next refresh reports the size.
 	mend := lab.Spoil(t, pvelab.Fault{Method: http.MethodGet, Path: contents, Skip: 1, Status: http.StatusInternalServerError, Text: "no list", Times: -1})
 	image.Apply(t, config).Single(t, "read the size of local:iso/a.iso", "no list")
 	mend()
@@ -44,7 +44,7 @@ func TestImageThatCannotBeSeen(t *testing.T) {
 	}
 }
 
-// TestUnprovenImage: another file may have come before the one that was loaded was seen.
+// TestUnprovenImage covers a file that was replaced before the created one was ever listed.
 func TestUnprovenImage(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {

@@ -22,9 +22,9 @@ import (
 )
 
 const (
-	// defaultMaxSizeGiB bounds a file that the provider downloads or unpacks.
+	// defaultMaxSizeGiB limits the size of a file that the provider downloads or unpacks.
 	defaultMaxSizeGiB = 64
-	// progressStep is the number of bytes between two lines of the log.
+	// progressStep is the number of bytes between progress log lines.
 	progressStep = 256 << 20
 )
 
@@ -41,7 +41,7 @@ type origin struct {
 
 func (o origin) String() string { return o.path + o.URL }
 
-// open reads the origin as it is, compressed or not.
+// open opens the origin without unpacking it.
 func (o origin) open(ctx context.Context) (io.ReadCloser, error) {
 	if o.path != "" {
 		return os.Open(o.path)
@@ -52,7 +52,7 @@ func (o origin) open(ctx context.Context) (io.ReadCloser, error) {
 	}
 	client := http.Client{Transport: &http.Transport{
 		Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true,
-		DisableCompression: true,                                        // Some servers call a .gz file's compression its Content-Encoding.
+		DisableCompression: true,                                        // Some servers report a .gz file's compression as its Content-Encoding.
 		TLSClientConfig:    &tls.Config{InsecureSkipVerify: o.Insecure}, //nolint:gosec // verify_certificates = false.
 	}}
 	resp, err := client.Do(req)
@@ -93,20 +93,20 @@ func (o origin) head(ctx context.Context) ([]byte, error) {
 	return head, nil
 }
 
-// staged is an image in a temporary file: PVE takes no upload of an unknown length.
+// staged is an image in a temporary file. PVE does not accept an upload of unknown length.
 type staged struct {
 	file   *os.File
 	size   int64
 	sha256 string
 }
 
-// stage downloads, verifies and unpacks an image. Close the result.
+// stage downloads, verifies and unpacks an image. The caller must close the result.
 func (o origin) stage(ctx context.Context, to proxmox.File) (*staged, error) {
 	file, err := os.CreateTemp("", "proxmox-image-")
 	if err != nil {
 		return nil, err
 	}
-	// Without a name the file goes even with a killed process. Windows refuses that.
+	// An unlinked file disappears even if the process is killed. Windows does not allow this.
 	_ = os.Remove(file.Name())
 	s := &staged{file: file}
 	if err = o.copyTo(ctx, s); err == nil && to.Content == "import" {
@@ -143,12 +143,12 @@ func (o origin) copyTo(ctx context.Context, s *staged) error {
 		return err
 	}
 	if got := hex.EncodeToString(checksum.Sum(nil)); got != o.Checksum {
-		return fmt.Errorf("checksum mismatch: the download has %s:%s. checksum is that of the file at the URL, before it is unpacked", o.Algorithm, got)
+		return fmt.Errorf("checksum mismatch: the download has %s:%s. Set checksum to that of the file at the URL, before it is unpacked", o.Algorithm, got)
 	}
 	return nil
 }
 
-// fill writes an image into the file. Blocks of zeros, which most of a disk is, become holes.
+// fill writes an image to the file. Blocks of zeros, which make up most of a disk, become holes.
 func (s *staged) fill(ctx context.Context, image io.Reader, o origin) error {
 	digest, buffer, zeros := sha256.New(), make([]byte, bufferSize), make([]byte, bufferSize)
 	for {
@@ -177,8 +177,8 @@ func (s *staged) fill(ctx context.Context, image io.Reader, o origin) error {
 	}
 }
 
-// checkFormat refuses a disk image named .raw that is none: PVE would import its bytes as a
-// disk. The other formats PVE checks itself.
+// checkFormat rejects a disk image that is named .raw but is not raw, since PVE would import its
+// bytes as a disk. PVE checks the other formats itself.
 func (s *staged) checkFormat(name string) error {
 	head := make([]byte, headSize)
 	n, _ := s.file.ReadAt(head, 0)
@@ -187,14 +187,14 @@ func (s *staged) checkFormat(name string) error {
 	case compression != "":
 		return fmt.Errorf("it is still compressed with %s: set compression, and compress it only once", compression)
 	case format == ".ova":
-		return errors.New("it is a tar archive, not a raw disk: extract the disk, or name an OVA .ova")
+		return errors.New("it is a tar archive, not a raw disk: extract the disk or, for an OVA, set a file_name that ends in .ova")
 	case format != ".raw":
-		return fmt.Errorf("it is no raw disk: set a file_name that ends in %s", format)
+		return fmt.Errorf("it is not a raw disk: set a file_name that ends in %s", format)
 	}
 	return nil
 }
 
-// source is the file for an upload.
+// source returns the staged file as an upload source.
 func (s *staged) source(ctx context.Context, name string) proxmox.Source {
 	return proxmox.LocalFile{Size: s.size, SHA256: s.sha256, Open: func() io.Reader {
 		return &upload{ctx: ctx, path: name, size: s.size, file: io.NopCloser(io.NewSectionReader(s.file, 0, s.size))}

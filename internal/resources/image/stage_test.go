@@ -53,14 +53,14 @@ func TestStagingHasALimitAndLeavesNoFile(t *testing.T) {
 	image, err := localOrigin("testdata/disk.raw.gz", "gz", 2<<20).stage(t.Context(), proxmox.File{})
 	must(t, err)
 	defer image.close()
-	// Also while it is in use, so that a kill leaves none.
+	// The file is unlinked even while in use, so that a kill leaves nothing behind.
 	if left, _ := os.ReadDir(dir); len(left) != 0 && runtime.GOOS != "windows" {
 		t.Errorf("left: %v", left)
 	}
 }
 
-// BenchmarkStage unpacks and hashes a disk of 2 GiB with 64 MiB of data, and reports the
-// time as a multiple of that of the command-line tool, which does not hash.
+// BenchmarkStage unpacks and hashes a 2 GiB disk with 64 MiB of data. It reports the time relative
+// to the command-line tool, which does not hash.
 func BenchmarkStage(b *testing.B) {
 	disk := filepath.Join(b.TempDir(), "disk.raw")
 	random := rand.New(rand.NewPCG(1, 1))

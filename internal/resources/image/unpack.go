@@ -15,13 +15,13 @@ import (
 	"github.com/ulikunitz/xz"
 )
 
-// bufferSize is that of each read and write of an image.
+// bufferSize is the size of each read and write of an image.
 const bufferSize = 256 << 10
 
-// compressions are those that the provider unpacks, with the bytes that their files begin with.
+// compressions maps the formats that the provider unpacks to their magic bytes.
 var compressions = map[string]string{"gz": "\x1f\x8b", "xz": "\xfd7zXZ\x00", "zst": "\x28\xb5\x2f\xfd", "bz2": "BZh"}
 
-// compressionOf tells a compression by a file's first bytes; "" for none.
+// compressionOf detects the compression from a file's first bytes, or returns "".
 func compressionOf(head []byte) string {
 	for name, magic := range compressions {
 		if bytes.HasPrefix(head, []byte(magic)) {
@@ -31,7 +31,7 @@ func compressionOf(head []byte) string {
 	return ""
 }
 
-// unpack reads a stream without its compression, which may be "".
+// unpack returns a reader of the decompressed stream. compression may be "".
 func unpack(packed io.Reader, compression string) (io.ReadCloser, error) {
 	buffered := bufio.NewReaderSize(packed, bufferSize)
 	head, _ := buffered.Peek(8)
@@ -62,11 +62,11 @@ func unpack(packed io.Reader, compression string) (io.ReadCloser, error) {
 	return io.NopCloser(reader), nil
 }
 
-// xzInput fails at the end of an xz file that lacks its footer. The decoder takes a file
-// that is cut off between two blocks for complete.
+// xzInput returns an error at the end of an xz file that has no footer. The decoder treats a file
+// that is truncated between two blocks as complete.
 type xzInput struct {
 	reader io.Reader
-	// tail are the last bytes that were read.
+	// tail holds the last bytes read.
 	tail []byte
 }
 
@@ -90,17 +90,17 @@ func (x *xzInput) Read(p []byte) (int, error) {
 func unpackError(compression string, err error) error {
 	switch {
 	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF):
-		return errors.New("it is empty or cut off")
+		return errors.New("it is empty or truncated")
 	case compression == "":
 		return err
 	}
 	return fmt.Errorf("it cannot be unpacked as %s; it is damaged or not compressed: %w", compression, err)
 }
 
-// headSize is how many bytes of an image tell its format.
+// headSize is the number of bytes needed to detect an image's format.
 const headSize = 512
 
-// formatOf tells a disk image's format by its first bytes, as the extension that it takes.
+// formatOf detects a disk image's format from its first bytes, and returns its extension.
 func formatOf(head []byte) string {
 	const tarMagicAt = 257
 	switch {

@@ -18,17 +18,17 @@ var groups = map[string][]plan.Rule{
 	"empty": {},
 }
 
-// packets are all that the rules of the tests can tell apart.
+// packets has one packet for each case that the tests' rules can distinguish.
 var packets = traffic.Packets("10.0.0.5", "10.0.7.5", "10.9.0.5", "192.168.1.5", "8.8.8.8")
 
-// allows judges a packet by a list and a policy.
+// allows evaluates a packet against a list and a policy.
 func allows(list []plan.Rule, p traffic.Packet, policy string) bool {
 	f := traffic.Firewall{Rules: list, Groups: groups, Policy: map[string]string{"in": policy, "out": policy}}
 	return f.Allows(p)
 }
 
-// pool holds the rules that random lists are drawn from: few enough that old and
-// new lists have much in common.
+// pool contains the rules that random lists are drawn from. It is small, so that old and new lists
+// overlap a lot.
 var pool = []string{
 	"in ACCEPT", "in DROP", "out ACCEPT", "out REJECT", "in ACCEPT tcp", "in DROP tcp",
 	"in ACCEPT tcp 22", "in ACCEPT tcp 22,80", "in ACCEPT tcp 80:443", "in ACCEPT tcp 443", "in DROP tcp 80", "in REJECT tcp 22",
@@ -39,7 +39,7 @@ var pool = []string{
 	"out DROP udp 53", "out ACCEPT udp",
 }
 
-// sample is a random list; some rules are off, some have comments.
+// sample returns a random list, with some rules disabled and some commented.
 func sample(random *rand.Rand, most int) []plan.Rule {
 	list := make([]plan.Rule, 0, most)
 	for range random.IntN(most + 1) {
@@ -53,7 +53,7 @@ func sample(random *rand.Rand, most int) []plan.Rule {
 	return list
 }
 
-// edited is a list that has much of another one.
+// edited returns a copy of a list with a few random edits.
 func edited(random *rand.Rand, list []plan.Rule, most int) []plan.Rule {
 	out := slices.Clone(list)
 	for range random.IntN(5) {
@@ -73,7 +73,7 @@ func edited(random *rand.Rand, list []plan.Rule, most int) []plan.Rule {
 	return out
 }
 
-// world is a plan's old and new side, and the policies of both.
+// world is the old and the new list of a plan, with their policies.
 type world struct {
 	before, after     []plan.Rule
 	policy, newPolicy string
@@ -87,7 +87,7 @@ func random(seed uint64) world {
 	switch r.IntN(6) {
 	case 0, 1:
 	case 2:
-		// Many at the top, and often of nothing.
+		// Add many rules at the top, often to an empty list.
 		w.before = w.before[:min(len(w.before), r.IntN(3))]
 		w.after = slices.Concat(sample(r, 12), edited(r, w.before, 1))
 	default:
@@ -101,7 +101,7 @@ func random(seed uint64) world {
 	return w
 }
 
-// walk follows a plan and judges each list on the way.
+// walk follows a plan and checks each intermediate list.
 func (w world) walk(t *testing.T, name string) {
 	t.Helper()
 	list, policy := w.before, w.policy
@@ -124,7 +124,7 @@ func (w world) walk(t *testing.T, name string) {
 	}
 }
 
-// wrong tells which packet a list on the way decides as it must not.
+// wrong describes a packet that an intermediate list decides incorrectly, if there is one.
 func (w world) wrong(list []plan.Rule, policy string) string {
 	for _, p := range packets {
 		now := allows(list, p, policy)
@@ -154,10 +154,10 @@ func onOff(r plan.Rule) string {
 	return "-"
 }
 
-// number is how many random pairs of lists each property is tried on.
+// number is how many random pairs of lists each property is tested with.
 const number = 1000
 
-// TestNeverMoreOpen is the promise: no list on the way allows what neither the
+// TestNeverMoreOpen checks the main guarantee: no intermediate list allows traffic that neither the
 // old nor the new one allows.
 func TestNeverMoreOpen(t *testing.T) {
 	t.Parallel()
@@ -166,7 +166,7 @@ func TestNeverMoreOpen(t *testing.T) {
 	}
 }
 
-// TestExact also refuses nothing that both lists allow.
+// TestExact checks that an exact plan also never blocks traffic that both lists allow.
 func TestExact(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(number) {
@@ -176,7 +176,7 @@ func TestExact(t *testing.T) {
 	}
 }
 
-// TestIdle needs no order, and fewer calls: hardly ever one more.
+// TestIdle checks that an inactive list takes fewer calls overall, and rarely one more.
 func TestIdle(t *testing.T) {
 	t.Parallel()
 	var all, allLive, longer int
@@ -202,7 +202,7 @@ func TestIdle(t *testing.T) {
 	}
 }
 
-// TestInterrupted begins again from any list on the way, as after a crash.
+// TestInterrupted replans from every intermediate list, as after a crash.
 func TestInterrupted(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(number / 4) {
@@ -232,7 +232,7 @@ func TestInterrupted(t *testing.T) {
 	}
 }
 
-// TestOwned leaves the rules of others alone, and in their order.
+// TestOwned checks that rules that are not owned stay unchanged and in order.
 func TestOwned(t *testing.T) {
 	t.Parallel()
 	owned := func(r plan.Rule) bool { return strings.HasSuffix(r.Comment, "!") }

@@ -1,5 +1,5 @@
-// Package traffic judges packets by a firewall's rules as PVE does, so that tests
-// can hold two states of a firewall against each other.
+// Package traffic evaluates packets against a firewall's rules as PVE does, so that tests can
+// compare two states of a firewall.
 package traffic
 
 import (
@@ -10,9 +10,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// Packet is traffic to be judged.
+// Packet is a packet to evaluate.
 type Packet struct {
-	// Direction is in or out, Interface the guest's network device.
+	// Direction is "in" or "out". Interface is the guest's network device.
 	Direction, Interface, Protocol string
 	Source, Destination            netip.Addr
 	Port                           int
@@ -20,24 +20,24 @@ type Packet struct {
 
 // Firewall is one state of a firewall.
 type Firewall struct {
-	// Off lets everything pass.
+	// Off disables the firewall, which allows everything.
 	Off     bool
 	Rules   []proxmox.FirewallRule
 	Policy  map[string]string
 	Groups  map[string][]proxmox.FirewallRule
 	Sets    map[string]map[string]bool
 	Aliases map[string]string
-	// Filters are the sets of addresses that a network device may send from.
+	// Filters are the allowed source addresses of each network device.
 	Filters map[string]map[string]bool
 }
 
-// macros are what some macros stand for.
+// macros defines a few of PVE's macros.
 var macros = map[string]struct {
 	protocol string
 	port     int
 }{"SSH": {"tcp", 22}, "DNS": {"udp", 53}, "HTTP": {"tcp", 80}, "HTTPS": {"tcp", 443}}
 
-// Allows judges a packet: the first rule that matches decides, else the policy.
+// Allows reports whether a packet passes. The first matching rule decides, or else the policy.
 func (f Firewall) Allows(p Packet) bool {
 	if f.Off {
 		return true
@@ -52,7 +52,7 @@ func (f Firewall) Allows(p Packet) bool {
 	return verdict == "ACCEPT"
 }
 
-// judge returns "" where no rule matches.
+// judge returns the action of the first matching rule, or "" if none matches.
 func (f Firewall) judge(list []proxmox.FirewallRule, p Packet) string {
 	for _, r := range list {
 		switch {
@@ -97,7 +97,7 @@ func (f Firewall) within(end string, address netip.Addr) bool {
 	return false
 }
 
-// among reports whether a set holds an address; its exceptions come first.
+// among reports whether a set contains an address. Exceptions take precedence.
 func (f Firewall) among(set map[string]bool, address netip.Addr) bool {
 	in := false
 	for member, except := range set {
@@ -129,8 +129,8 @@ func among(list string, port int) bool {
 	return false
 }
 
-// Rule reads "in ACCEPT tcp 22 from 10.0.0.0/8 to 10.1.1.1 on net0 # comment",
-// "group web", "in SSH(ACCEPT)", and with "| " before it a rule that is off.
+// Rule parses a rule such as "in ACCEPT tcp 22 from 10.0.0.0/8 to 10.1.1.1 on net0 # comment",
+// "group web" or "in SSH(ACCEPT)". The prefix "| " disables it.
 func Rule(text string) proxmox.FirewallRule {
 	text, comment, _ := strings.Cut(text, " # ")
 	words := strings.Fields(text)
@@ -162,8 +162,8 @@ func Rule(text string) proxmox.FirewallRule {
 	return r
 }
 
-// Packets are packets that rules about these addresses and the usual ports can
-// tell apart.
+// Packets returns one packet for each case that rules about these addresses and the common ports
+// can distinguish.
 func Packets(addresses ...string) []Packet {
 	var all []Packet
 	for _, direction := range []string{"in", "out"} {
