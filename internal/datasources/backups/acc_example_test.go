@@ -15,7 +15,8 @@ import (
 
 func TestMain(m *testing.M) { acctest.Main(m) }
 
-// TestAccExampleKeepsRestoredGuest: the next backup of the original does not replace the copy.
+// TestAccExampleKeepsRestoredGuest checks that a new backup of the original does not replace the
+// restored copy.
 func TestAccExampleKeepsRestoredGuest(t *testing.T) {
 	acctest.NeedLab(t, "the example names its guest and node")
 	t.Parallel()

@@ -1,4 +1,4 @@
-// Package backups holds the data source proxmox_backups.
+// Package backups implements the proxmox_backups data source.
 package backups
 
 import (
@@ -29,12 +29,12 @@ type dataSource struct{ tfbase.DataSourceBase }
 
 var _ datasource.DataSourceWithConfigure = (*dataSource)(nil)
 
-// NewDataSource returns the data source proxmox_backups.
+// NewDataSource returns the proxmox_backups data source.
 func NewDataSource() datasource.DataSource {
 	return &dataSource{tfbase.DataSourceBase{Name: "backups"}}
 }
 
-// model is the configuration with what was found.
+// model contains the arguments and the results.
 type model struct {
 	VMID       types.Int64       `tfsdk:"vmid"`
 	Storage    types.String      `tfsdk:"storage"`
@@ -61,10 +61,11 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 			"`restore_from` of `proxmox_vm` and `proxmox_container` takes the volume ids. Backups that are still being written are omitted. A storage that is down " +
 			"causes a warning, or an error if `storage` names it.",
 		Attributes: map[string]schema.Attribute{
-			"vmid":    schema.Int64Attribute{Optional: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: "Only backups of the guest that has, or had, this id. Set it for a large Proxmox Backup Server, which then lists no others."},
+			"vmid": schema.Int64Attribute{Optional: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: "Only backups of the guest that has, or had, this VMID. Set " +
+				"it for a large Proxmox Backup Server, so that the server lists only those."},
 			"storage": schema.StringAttribute{Optional: true, Validators: []validator.String{validators.StorageName()}, MarkdownDescription: "Only backups on this storage."},
 			"backups": schema.ListNestedAttribute{
-				Computed: true, MarkdownDescription: "The backups, the newest first.",
+				Computed: true, MarkdownDescription: "The backups, newest first.",
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 					"volume_id":  computed.String("The volume's id, such as `local:backup/vzdump-qemu-110-2026_01_31-02_00_00.vma.zst`."),
 					"vmid":       computed.Int64("The VMID of the guest that was backed up."),
@@ -76,8 +77,8 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 					"protected":  computed.Bool("Whether it is protected from deletion."),
 				}},
 			},
-			"latest": computed.StringMap("The `volume_id` of the newest finished backup of each guest, by its id. It changes with every backup, and a new `restore_from` forces replacement: " +
-				"give the restored guest `lifecycle { ignore_changes = [restore_from] }`."),
+			"latest": computed.StringMap("The `volume_id` of the newest finished backup of each guest, by VMID. It changes with every " +
+				"backup, and a new `restore_from` forces replacement: give the restored guest `lifecycle { ignore_changes = [restore_from] }`."),
 			"without_job": schema.ListAttribute{
 				Computed: true, ElementType: types.Int64Type,
 				MarkdownDescription: "The VMIDs of guests that no backup job covers, enabled or not. Null without `Sys.Audit` on `/`.",
@@ -104,7 +105,7 @@ func (m *model) read(ctx context.Context, client *proxmox.Client, diags *diag.Di
 	for _, node := range nodes {
 		err := m.readNode(ctx, client, node.Node, found)
 		if apierrors.IsUnavailable(err) {
-			diags.AddWarning("Node "+node.Node+" does not answer", "Backups that only this node can read are omitted, so latest may name an older backup, or none.")
+			diags.AddWarning("Node "+node.Node+" does not respond", "Backups that only this node can read are omitted, so latest may name an older backup, or none.")
 			continue
 		}
 		if err != nil {
@@ -127,11 +128,11 @@ func (m *model) read(ctx context.Context, client *proxmox.Client, diags *diag.Di
 	return err
 }
 
-// storages are the backup storages that were found.
+// storages tracks the backup storages found so far.
 type storages struct {
-	// read are the shared ones that were listed through some node.
+	// read has an entry for each storage listed through some node. It is true for shared storages.
 	read map[string]bool
-	// inactive are the nodes on which an enabled one is down.
+	// inactive lists, for each enabled storage, the nodes on which it is down.
 	inactive map[string][]string
 }
 
@@ -161,8 +162,8 @@ func (m *model) readNode(ctx context.Context, client *proxmox.Client, node strin
 	return nil
 }
 
-// reportInactive warns of each storage whose backups are missing. It is an error where that is
-// the one asked for, and no node could list it.
+// reportInactive warns about each storage whose backups are missing. It adds an error instead if
+// that storage was requested and no node could list it.
 func (m *model) reportInactive(found *storages, diags *diag.Diagnostics) {
 	for _, name := range slices.Sorted(maps.Keys(found.inactive)) {
 		complete, listed := found.read[name]

@@ -51,7 +51,7 @@ func TestBackups(t *testing.T) {
 	}
 }
 
-// TestWithoutSight: a token that may see no backups, and no jobs, gets none.
+// A token that may see neither backups nor jobs gets an empty result.
 func TestWithoutSight(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "nothing", nil)

@@ -13,7 +13,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// pbsLab has VM 110 with a backup on "local", and a newer one on the Proxmox Backup Server "pbs".
+// pbsLab returns a lab in which VM 110 has a backup on "local" and a newer one on the Proxmox
+// Backup Server "pbs".
 func pbsLab(t *testing.T) *protocol.Lab {
 	t.Helper()
 

@@ -1,4 +1,4 @@
-// Package firewalllog holds the data source proxmox_firewall_log.
+// Package firewalllog implements the proxmox_firewall_log data source.
 package firewalllog
 
 import (
@@ -20,12 +20,12 @@ type dataSource struct{ tfbase.DataSourceBase }
 
 var _ datasource.DataSourceWithConfigure = (*dataSource)(nil)
 
-// NewDataSource returns the data source proxmox_firewall_log.
+// NewDataSource returns the proxmox_firewall_log data source.
 func NewDataSource() datasource.DataSource {
 	return &dataSource{tfbase.DataSourceBase{Name: "firewall_log"}}
 }
 
-// Read reads the lines that are asked for.
+// Read reads the requested log lines.
 func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
 	state := tfbase.Get[model](ctx, req.Config, &resp.Diagnostics)
 	client := d.Client(&resp.Diagnostics)
@@ -41,7 +41,7 @@ func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 		err = state.read(ctx, client, scope, query)
 	}
 	if err != nil {
-		explain.AddError(&resp.Diagnostics, "read the log of the firewall of "+state.subject(), err)
+		explain.AddError(&resp.Diagnostics, "read the firewall log of "+state.subject(), err)
 		return
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
@@ -54,7 +54,7 @@ func (m *model) subject() string {
 	return "node " + *m.Node
 }
 
-// query reads the bounds of time.
+// query parses the time range.
 func (m *model) query(diags *diag.Diagnostics) proxmox.FirewallLogQuery {
 	var query proxmox.FirewallLogQuery
 	for into, text := range map[*time.Time]*string{&query.Since: m.Since, &query.Until: m.Until} {
@@ -70,7 +70,7 @@ func (m *model) query(diags *diag.Diagnostics) proxmox.FirewallLogQuery {
 	return query
 }
 
-// scope finds where the log is: a guest's lines are in its node's.
+// scope locates the log. A guest's lines are in the log of its node.
 func (m *model) scope(ctx context.Context, client *proxmox.Client) (proxmox.FirewallScope, error) {
 	if m.VMID == nil {
 		return proxmox.FirewallScope{Kind: proxmox.FirewallNode, Node: *m.Node}, nil
@@ -91,11 +91,11 @@ func (m *model) scope(ctx context.Context, client *proxmox.Client) (proxmox.Fire
 	return proxmox.FirewallScope{Kind: kind, VMID: vmid, Node: guest.Node}, nil
 }
 
-// usual is how many lines are read unless it is said.
+// usual is the default number of lines.
 const usual = 50
 
-// read reads the last lines. With a filter it takes all lines of the time that
-// is asked for, since PVE has no filter of its own.
+// read reads the last lines. PVE cannot filter by text, so with a filter it fetches all lines in
+// the time range.
 func (m *model) read(ctx context.Context, client *proxmox.Client, scope proxmox.FirewallScope, query proxmox.FirewallLogQuery) error {
 	last := usual
 	if m.Last != nil {

@@ -10,7 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/provider"
 )
 
-// template is a guest of the default lab's, on pve1.
+// template is the VMID of a guest in the default lab, on pve1.
 const template = 9000
 
 func TestFirewallLog(t *testing.T) {

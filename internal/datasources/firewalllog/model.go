@@ -8,7 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// model is what is asked for and what was found.
+// model contains the arguments and the results.
 type model struct {
 	VMID     *int64  `tfsdk:"vmid"`
 	Node     *string `tfsdk:"node"`
@@ -20,7 +20,7 @@ type model struct {
 	Lines []lineModel `tfsdk:"lines"`
 }
 
-// lineModel is a line. What a line has not is nil.
+// lineModel is one log line. Fields that the line lacks are nil.
 type lineModel struct {
 	Number int64   `tfsdk:"number"`
 	VMID   *int64  `tfsdk:"vmid"`
@@ -29,11 +29,11 @@ type lineModel struct {
 	Text   string  `tfsdk:"text"`
 }
 
-// lineFields are a line's parts: the guest's id or 0, the level, the chain, date
-// and zone, and what happened.
+// lineFields is the number of fields in a line: VMID or 0, level, chain, date, time zone, and
+// message.
 const lineFields = 6
 
-// fromLine takes a line apart. One of another form keeps its text alone.
+// fromLine parses a line. A line in another format keeps only its number and text.
 func fromLine(line proxmox.FirewallLogLine) lineModel {
 	m := lineModel{Number: int64(line.Number), Text: line.Text}
 	fields := strings.SplitN(line.Text, " ", lineFields)

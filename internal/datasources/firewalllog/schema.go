@@ -17,8 +17,8 @@ import (
 // Schema describes the data source.
 func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Reads the firewall log of a guest or a node, oldest line first.\n\n" +
-			"It has the entries of rules and policies with a log level. A guest's log requires VM.Console on the guest, a node's Sys.Syslog.",
+		MarkdownDescription: "Reads the firewall log of a guest or a node, oldest line first.\n\nThe log contains the entries of rules " +
+			"and policies that have a log level. A guest's log requires VM.Console on the guest; a node's log requires Sys.Syslog.",
 		Attributes: map[string]schema.Attribute{
 			"vmid": schema.Int64Attribute{
 				Optional: true,

@@ -1,4 +1,4 @@
-// Package guestprobe holds the data source proxmox_guest_probe.
+// Package guestprobe implements the proxmox_guest_probe data source.
 package guestprobe
 
 import (
@@ -23,12 +23,12 @@ type dataSource struct{ tfbase.DataSourceBase }
 
 var _ datasource.DataSourceWithConfigure = (*dataSource)(nil)
 
-// NewDataSource returns the data source proxmox_guest_probe.
+// NewDataSource returns the proxmox_guest_probe data source.
 func NewDataSource() datasource.DataSource {
 	return &dataSource{tfbase.DataSourceBase{Name: "guest_probe"}}
 }
 
-// model is what is asked for and what was found.
+// model contains the arguments and the results.
 type model struct {
 	VMID          types.Int64  `tfsdk:"vmid"`
 	Service       types.String `tfsdk:"service"`
@@ -48,7 +48,7 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 			"It queries only the provider's own VMs in `vmid_range`, and those in the provider's `fence_scope`. The agent check requires VM.GuestAgent.Audit on " +
 			"the VM. The service check runs `systemctl is-active` in the guest, and requires VM.GuestAgent.Unrestricted. Proxmox VE 8 requires VM.Monitor for both.",
 		Attributes: map[string]schema.Attribute{
-			"vmid": schema.Int64Attribute{Required: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: "The VM."},
+			"vmid": schema.Int64Attribute{Required: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: "The VMID of the VM to probe."},
 			"service": schema.StringAttribute{
 				Optional: true, MarkdownDescription: "A systemd unit, such as `postgresql` or `nginx.service`. It is not passed through a shell.",
 			},
@@ -63,7 +63,7 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 	}
 }
 
-// Read asks the VM.
+// Read probes the VM.
 func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
 	state, client := tfbase.Begin[model](ctx, d.Data, req.Config, &resp.Diagnostics)
 	if client == nil {
@@ -84,7 +84,7 @@ func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 
 func (m *model) probe(ctx context.Context, client *proxmox.Client) error {
 	if service := m.Service.ValueString(); !m.Service.IsNull() && !proxmox.IsUnitName(service) {
-		return fmt.Errorf("%q is not the name of a unit of systemd", service)
+		return fmt.Errorf("%q is not the name of a systemd unit", service)
 	}
 	target, err := client.Gate.Probe(ctx, int(m.VMID.ValueInt64()))
 	var refused *proxmox.OwnershipError

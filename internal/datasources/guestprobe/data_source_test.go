@@ -14,8 +14,8 @@ import (
 
 const uid = "5f0c1f3e-6a7b-4c8d-9e0f-112233445566"
 
-// newLab has a stranger in the fence scope, 101, a guest of ours, 20000, and a
-// stranger that nobody may ask, 102.
+// newLab returns a lab with an unmanaged VM in the fence scope (101), a managed VM (20000), and an
+// unmanaged VM that may not be probed (102).
 func newLab(t *testing.T, version string) *protocol.Lab {
 	t.Helper()
 
@@ -35,7 +35,7 @@ func newLab(t *testing.T, version string) *protocol.Lab {
 	return lab
 }
 
-// probe reads until the agent answers as wanted: guests take their time to boot.
+// probe reads until agent_answers has the wanted value, because guests take time to boot.
 func probe(t *testing.T, lab *protocol.Lab, config protocol.Object, answers bool) protocol.Object {
 	t.Helper()
 
@@ -90,8 +90,8 @@ func TestProbeRefused(t *testing.T) {
 	})
 }
 
-// TestProbeRights holds what the agent takes: PVE 9 tells asking for a sign of life
-// from running a command, PVE 8 does not.
+// TestProbeRights checks the privileges that the agent requires. PVE 9 has separate ones for ping
+// and for running a command; PVE 8 does not.
 func TestProbeRights(t *testing.T) {
 	t.Parallel()
 

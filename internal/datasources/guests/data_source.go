@@ -1,4 +1,4 @@
-// Package guests holds the data source proxmox_guests.
+// Package guests implements the proxmox_guests data source.
 package guests
 
 import (
@@ -19,19 +19,18 @@ type dataSource struct{ tfbase.DataSourceBase }
 
 var _ datasource.DataSourceWithConfigure = (*dataSource)(nil)
 
-// NewDataSource returns the data source proxmox_guests.
+// NewDataSource returns the proxmox_guests data source.
 func NewDataSource() datasource.DataSource {
 	return &dataSource{tfbase.DataSourceBase{Name: "guests"}}
 }
 
-// Read lists the guests that are asked for.
+// Read lists the guests that match the filters.
 func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
 	var state model
 	d.ReadModel(ctx, req, resp, "list guests", &state, state.read)
 }
 
-// read lists guests. Their configurations are read one by one, and only where
-// they are asked for.
+// read lists the guests. Their configurations take one call each, and are read only if needed.
 func (m *model) read(ctx context.Context, client *proxmox.Client) error {
 	listed, err := client.View.Guests(ctx)
 	if err != nil {
@@ -57,8 +56,8 @@ func (m *model) read(ctx context.Context, client *proxmox.Client) error {
 	return m.askHA(ctx, client)
 }
 
-// ownStatus is a guest's own power state. The cluster lists the one that a backup, migration or
-// rollback has given it, and that for some seconds longer.
+// ownStatus returns a guest's own power state. The cluster lists the temporary state that a backup,
+// migration or rollback has put it in, and keeps doing so for a few seconds afterward.
 func ownStatus(ctx context.Context, client *proxmox.Client, r proxmox.Resource) string {
 	if r.Status == statusUnknown || !proxmox.IsOperationLock(r.Lock) && r.Status != "prelaunch" {
 		return r.Status
@@ -72,8 +71,8 @@ func ownStatus(ctx context.Context, client *proxmox.Client, r proxmox.Resource) 
 
 const statusUnknown = "unknown"
 
-// askHA adds what HA is asked for, one call for all; a token that may not know
-// that leaves it open.
+// askHA adds the requested HA state of all guests with one call. It stays null if the token lacks
+// the privilege.
 func (m *model) askHA(ctx context.Context, client *proxmox.Client) error {
 	if len(m.Guests) == 0 {
 		return nil
@@ -88,7 +87,8 @@ func (m *model) askHA(ctx context.Context, client *proxmox.Client) error {
 	return err
 }
 
-// take keeps what was found; a guest that went meanwhile is nil.
+// take stores the guests that match the marked filter. Entries are nil for guests deleted in the
+// meantime.
 func (m *model) take(found []*guest) {
 	m.Guests = []guest{}
 	for _, g := range found {
@@ -99,11 +99,11 @@ func (m *model) take(found []*guest) {
 	}
 }
 
-// atOnce is how many configurations are asked for at a time; the client bounds
-// its requests besides.
+// atOnce is the number of configurations read concurrently. The client's request limit also
+// applies.
 const atOnce = 16
 
-// readAll reads the configurations of guests, a few at a time.
+// readAll reads the guests' configurations concurrently.
 func readAll(ctx context.Context, client *proxmox.Client, listed []proxmox.Resource, found []*guest) error {
 	var all errgroup.Group
 	all.SetLimit(atOnce)
@@ -116,8 +116,7 @@ func readAll(ctx context.Context, client *proxmox.Client, listed []proxmox.Resou
 	return all.Wait()
 }
 
-// readGuest reads a guest's configuration. One on a node that does not answer is
-// listed without.
+// readGuest reads a guest's configuration. A guest on an unreachable node is listed without it.
 func readGuest(ctx context.Context, client *proxmox.Client, r proxmox.Resource) (*guest, error) {
 	g := newGuest(r)
 	config, err := client.Pending(ctx, guestconfig.Kind(r.Type), r.Node, r.VMID)
@@ -133,7 +132,7 @@ func readGuest(ctx context.Context, client *proxmox.Client, r proxmox.Resource) 
 	return g, nil
 }
 
-// wants applies the filters that need no configuration.
+// wants applies the filters that do not need the guest's configuration.
 func (m *model) wants(r proxmox.Resource) bool {
 	kind := kindWord(r)
 	return bool(r.Template) == m.Templates.ValueBool() && (m.Kind.IsNull() || m.Kind.ValueString() == kind) &&

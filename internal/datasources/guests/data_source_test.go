@@ -32,7 +32,7 @@ func newLab(t *testing.T, version string) *protocol.Lab {
 	return lab
 }
 
-// awaitStatus waits until pvestatd has told of every guest.
+// awaitStatus waits until pvestatd has reported every guest.
 func awaitStatus(t *testing.T, lab *protocol.Lab) {
 	t.Helper()
 
@@ -115,8 +115,8 @@ func details(t *testing.T, lab *protocol.Lab) {
 	all[2].At(t, "nics", "net0").Want(t, protocol.Object{"mac": "BC:24:11:00:00:03", "bridge": "vmbr0", "link_up": true})
 }
 
-// TestGuestsHA holds which state HA is asked for, which its own state does not
-// tell, and that a token which may not know that learns all else.
+// TestGuestsHA checks the requested HA state, which the current state does not reveal, and that a
+// token without that privilege still gets all other values.
 func TestGuestsHA(t *testing.T) {
 	t.Parallel()
 

@@ -13,7 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// model is what is asked for and what was found.
+// model contains the arguments and the results.
 type model struct {
 	Kind    types.String `tfsdk:"kind"`
 	Node    types.String `tfsdk:"node"`
@@ -22,11 +22,11 @@ type model struct {
 	Marked  types.Bool   `tfsdk:"marked"`
 	Details types.Bool   `tfsdk:"details"`
 	Guests  []guest      `tfsdk:"guests"`
-	// Templates is set where templates are listed, and not guests.
+	// Templates selects templates instead of guests.
 	Templates types.Bool `tfsdk:"templates"`
 }
 
-// guest is a guest in PVE's list. A nil is what was not read.
+// guest is an entry of PVE's guest list. Fields that were not read are nil.
 type guest struct {
 	VMID    int64          `tfsdk:"vmid"`
 	Kind    string         `tfsdk:"kind"`
@@ -50,7 +50,7 @@ type nic struct {
 	LinkUp bool   `tfsdk:"link_up"`
 }
 
-// kindContainer is the word for a container.
+// kindContainer is the kind value of a container.
 const kindContainer = "container"
 
 func kindWord(r proxmox.Resource) string { return strings.ToLower(guestconfig.Kind(r.Type).String()) }
@@ -62,7 +62,7 @@ func newGuest(r proxmox.Resource) *guest {
 	}
 }
 
-// wanted takes in what HA is asked for, "" for a guest that it does not know.
+// wanted sets the requested HA state, which is "" if the guest is not an HA resource.
 func (g *guest) wanted(ha map[string]proxmox.HAResource) {
 	kind := guestconfig.KindVM
 	if g.Kind == kindContainer {
@@ -71,8 +71,8 @@ func (g *guest) wanted(ha map[string]proxmox.HAResource) {
 	g.HAWants = new(ha[proxmox.HASID(kind, int(g.VMID))].Requested)
 }
 
-// details takes in a guest's configuration. A container that holds the volumes of
-// another, and the holder of a proxmox_volume, carry a marker and are no managed guests.
+// details sets the fields that come from a guest's configuration. Holders, whether of another
+// container's volumes or of a proxmox_volume, have a marker but do not count as managed guests.
 func (g *guest) details(config *guestconfig.Config) {
 	marker, marked := config.Marker()
 	onBoot := config.Wanted("onboot") == "1"

@@ -21,7 +21,7 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 			"Names, power states and template flags come from the cluster's cache, which is up to ten seconds old.",
 		Attributes: map[string]schema.Attribute{
 			"kind": schema.StringAttribute{
-				Optional: true, Validators: []validator.String{stringvalidator.OneOf("vm", kindContainer)}, MarkdownDescription: "Only `vm` or only `container`.",
+				Optional: true, Validators: []validator.String{stringvalidator.OneOf("vm", kindContainer)}, MarkdownDescription: "Only guests of this kind: `vm` or `container`.",
 			},
 			"node": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{validators.NodeName()}, MarkdownDescription: "Only guests on this node.",
@@ -37,7 +37,8 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 				Optional: true, MarkdownDescription: "Whether templates are listed instead of guests.",
 			},
 			"marked": schema.BoolAttribute{
-				Optional: true, MarkdownDescription: "Only guests that carry a marker of this provider, or only those that carry none. It reads every guest's configuration.",
+				Optional: true, MarkdownDescription: "Only guests with this provider's ownership marker (`true`), or only those without " +
+					"it (`false`). Setting it reads every guest's configuration.",
 			},
 			"details": schema.BoolAttribute{
 				Optional: true, MarkdownDescription: "Whether to read each guest's configuration, with one call per guest. Otherwise `marked`, `uid`, `holds_volumes_of`, `onboot` and `nics` are null.",
@@ -52,13 +53,13 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 
 func guestAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
-		"vmid": computed.Int64("The guest's id."),
+		"vmid": computed.Int64("The guest's VMID."),
 		"kind": computed.String("`vm` or `container`."),
 		"node": computed.String("The node that it is on."),
 		"name": computed.String("The guest's name. Empty for a moment after its creation."),
-		"status": computed.String("`running`, `stopped`, or `unknown` where its node has not reported yet. " +
-			"While a backup, migration or rollback has locked the guest, it is the state that the guest has afterwards, or `unknown`."),
-		"pool":             computed.String("Its pool, empty for none."),
+		"status": computed.String("`running`, `stopped`, or `unknown` if its node has not reported yet. While a backup, migration or " +
+			"rollback locks the guest, this is the state that the guest will have afterward, or `unknown`."),
+		"pool":             computed.String("Its pool, or empty if it has none."),
 		"tags":             computed.StringList("Its tags."),
 		"ha_state":         computed.String("The guest's HA state, such as `started` or `ignored`. Empty if it is not an HA resource."),
 		"ha_requested":     computed.String("The requested HA state: `started`, `stopped`, `disabled` or `ignored`. Empty if the guest is not an HA resource. Null without Sys.Audit on `/`."),

@@ -1,4 +1,4 @@
-// Package ha holds the data source proxmox_ha.
+// Package ha implements the proxmox_ha data source.
 package ha
 
 import (
@@ -20,12 +20,12 @@ type dataSource struct{ tfbase.DataSourceBase }
 
 var _ datasource.DataSourceWithConfigure = (*dataSource)(nil)
 
-// NewDataSource returns the data source proxmox_ha.
+// NewDataSource returns the proxmox_ha data source.
 func NewDataSource() datasource.DataSource {
 	return &dataSource{tfbase.DataSourceBase{Name: "ha"}}
 }
 
-// model is what the HA manager tells.
+// model is the status that the HA manager reports.
 type model struct {
 	Quorate bool              `tfsdk:"quorate"`
 	Master  *string           `tfsdk:"master"`
@@ -51,9 +51,9 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 			"nodes": computed.StringMap("The status of each node's local resource manager: `active`, `idle`, `maintenance mode`, `wait_for_agent_lock`, or `old timestamp - dead?` if it has " +
 				"stopped reporting."),
 			"guests": schema.MapNestedAttribute{
-				Computed: true, MarkdownDescription: "The guests that it manages, by id.",
+				Computed: true, MarkdownDescription: "The guests that HA manages, by VMID.",
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-					"vmid":            computed.Int64("The guest's id."),
+					"vmid":            computed.Int64("The guest's VMID."),
 					"type":            computed.String("`vm`, or `ct` for a container."),
 					"node":            computed.String("The node that it is on."),
 					"requested_state": computed.String("The requested state: `started`, `stopped`, `disabled` or `ignored`."),
@@ -64,7 +64,7 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 	}
 }
 
-// Read reads the manager's view.
+// Read reads the HA manager's status.
 func (d *dataSource) Read(ctx context.Context, _ datasource.ReadRequest, resp *datasource.ReadResponse) {
 	client := d.Client(&resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
@@ -81,7 +81,7 @@ func (d *dataSource) Read(ctx context.Context, _ datasource.ReadRequest, resp *d
 	resp.Diagnostics.Append(resp.State.Set(ctx, newModel(entries))...)
 }
 
-// newModel sorts PVE's list, in which all stand side by side.
+// newModel groups the entries of PVE's flat status list by type.
 func newModel(entries []proxmox.Object) *model {
 	m := &model{Nodes: map[string]string{}, Guests: map[string]guest{}}
 	for _, entry := range entries {

@@ -28,7 +28,7 @@ func TestHA(t *testing.T) {
 	})
 }
 
-// TestManager: there is none until HA has a guest, and then only that guest's node is active.
+// There is no manager until HA has a guest, and then only that guest's node is active.
 func TestManager(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", nil)

@@ -1,4 +1,4 @@
-// Package node holds the data sources proxmox_node and proxmox_nodes.
+// Package node implements the proxmox_node and proxmox_nodes data sources.
 package node
 
 import (
@@ -19,7 +19,7 @@ type dataSource struct{ tfbase.DataSourceBase }
 
 var _ datasource.DataSourceWithConfigure = (*dataSource)(nil)
 
-// NewDataSource returns the data source proxmox_node.
+// NewDataSource returns the proxmox_node data source.
 func NewDataSource() datasource.DataSource {
 	return &dataSource{tfbase.DataSourceBase{Name: "node"}}
 }

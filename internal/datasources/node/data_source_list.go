@@ -14,7 +14,7 @@ type listDataSource struct{ tfbase.DataSourceBase }
 
 var _ datasource.DataSourceWithConfigure = (*listDataSource)(nil)
 
-// NewListDataSource returns the data source proxmox_nodes.
+// NewListDataSource returns the proxmox_nodes data source.
 func NewListDataSource() datasource.DataSource {
 	return &listDataSource{tfbase.DataSourceBase{Name: "nodes"}}
 }

@@ -48,8 +48,7 @@ func TestNodeThatIsNone(t *testing.T) {
 	})
 }
 
-// TestNodeWithoutRights holds that what the token may not know reads as
-// unknown.
+// TestNodeWithoutRights checks that values which the token may not read are null.
 func TestNodeWithoutRights(t *testing.T) {
 	t.Parallel()
 

@@ -4,7 +4,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// model is what is read of a node. A nil is what is not known.
+// model describes a node. Unknown values are nil.
 type model struct {
 	Name            string                  `tfsdk:"name"`
 	Status          string                  `tfsdk:"status"`
@@ -39,9 +39,8 @@ type listModel struct {
 	Online []string         `tfsdk:"online"`
 }
 
-// fromNode takes what the cluster's list says of a node. PVE leaves the
-// figures out for who lacks Sys.Audit on the node, and of a node that is
-// offline.
+// fromNode converts an entry of the cluster's node list. PVE omits the figures if the node is
+// offline or the token lacks Sys.Audit on it.
 func fromNode(node proxmox.Node) model {
 	return model{
 		Name:            node.Node,

@@ -14,13 +14,12 @@ import (
 // reader reads nodes.
 type reader struct {
 	client *proxmox.Client
-	// answering is the name of the node that answers, "" when the token may
-	// not know.
+	// answering is the name of the node that serves the API, or "" if the token may not read it.
 	answering string
 }
 
-// newReader finds out which node answers. Only /cluster/status tells, and it
-// needs Sys.Audit on /.
+// newReader determines which node serves the API. Only /cluster/status reports that, and it
+// requires Sys.Audit on /.
 func newReader(ctx context.Context, client *proxmox.Client, diags *diag.Diagnostics) reader {
 	r := reader{client: client}
 	status, err := client.Cluster.Status(ctx)
@@ -36,9 +35,8 @@ func newReader(ctx context.Context, client *proxmox.Client, diags *diag.Diagnost
 	return r
 }
 
-// read fills in what only the node itself can tell. Of a node that does not
-// answer it leaves that unknown, with a warning when the cluster believes it
-// to be online.
+// read adds the values that only the node itself can report. For an unreachable node they stay
+// null, with a warning if the cluster lists it as online.
 func (r reader) read(ctx context.Context, node proxmox.Node, diags *diag.Diagnostics) model {
 	m := fromNode(node)
 	if r.answering != "" {

@@ -42,24 +42,23 @@ func (d *listDataSource) Schema(_ context.Context, _ datasource.SchemaRequest, r
 	}
 }
 
-// nodeAttributes are what is read of a node. Each is null where it is not
-// known.
+// nodeAttributes returns the attributes of a node. Each is null if its value is not known.
 func nodeAttributes() map[string]schema.Attribute {
 	attributes := map[string]schema.Attribute{
 		"status":          computed.String("`online`, `offline` or `unknown`, as the cluster sees it."),
 		"answers_api":     computed.Bool("Whether this node serves the provider's API requests. Null without `Sys.Audit` on `/`."),
-		"version":         computed.String("The version of Proxmox VE on the node, such as `9.2.11`. Null when the node does not answer."),
+		"version":         computed.String("The version of Proxmox VE on the node, such as `9.2.11`. Null when the node does not respond."),
 		"tls_fingerprint": computed.String("The SHA-256 fingerprint of the node's certificate, as the provider's `tls_fingerprint` takes it. Null when it is not known."),
 		"bridges": schema.MapNestedAttribute{
 			Computed: true,
-			MarkdownDescription: "The bridges and VNets that guests can be attached to, by name, as far as the token may see them " +
-				"(`SDN.Use` or `SDN.Audit`). Null when the node does not answer.",
+			MarkdownDescription: "The bridges and VNets that guests can be attached to, by name. Includes only those that the token may " +
+				"see (`SDN.Use` or `SDN.Audit`). Null when the node does not respond.",
 			NestedObject: schema.NestedAttributeObject{Attributes: bridgeAttributes()},
 		},
 		"storages": schema.MapNestedAttribute{
 			Computed: true,
-			MarkdownDescription: "The storages of the node by name, as far as the token may see them (`Datastore.Audit` or `Datastore.AllocateSpace`). " +
-				"Null when the node does not answer.",
+			MarkdownDescription: "The node's storages, by name. Includes only those that the token may see (`Datastore.Audit` or " +
+				"`Datastore.AllocateSpace`). Null when the node does not respond.",
 			NestedObject: schema.NestedAttributeObject{Attributes: storageAttributes()},
 		},
 	}
@@ -71,7 +70,7 @@ func sizeAttributes() map[string]schema.Attribute {
 	const audit = " Null without `Sys.Audit` on the node, or when it is offline."
 	return map[string]schema.Attribute{
 		"cpus":              computed.Int64("The number of logical processors." + audit),
-		"memory_bytes":      computed.Int64("The size of the memory." + audit),
+		"memory_bytes":      computed.Int64("The total memory." + audit),
 		"memory_used_bytes": computed.Int64("The memory in use." + audit),
 	}
 }

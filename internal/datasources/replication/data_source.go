@@ -1,4 +1,4 @@
-// Package replication holds the data source proxmox_replication.
+// Package replication implements the proxmox_replication data source.
 package replication
 
 import (
@@ -18,18 +18,18 @@ type dataSource struct{ tfbase.DataSourceBase }
 
 var _ datasource.DataSourceWithConfigure = (*dataSource)(nil)
 
-// NewDataSource returns the data source proxmox_replication.
+// NewDataSource returns the proxmox_replication data source.
 func NewDataSource() datasource.DataSource {
 	return &dataSource{tfbase.DataSourceBase{Name: "replication"}}
 }
 
-// Read reads the jobs and judges them.
+// Read reads the jobs and evaluates their readiness.
 func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
 	var state model
 	d.ReadModel(ctx, req, resp, "read replication jobs", &state, state.read)
 }
 
-// read lists the jobs that are asked for, each with the state that its node keeps.
+// read lists the matching jobs, each with the state from its node.
 func (m *model) read(ctx context.Context, client *proxmox.Client) error {
 	configured, err := client.View.ReplicationJobs(ctx)
 	if err != nil {
@@ -64,8 +64,7 @@ func (m *model) wants(j proxmox.ReplicationJob) bool {
 	return (m.VMID.IsNull() || m.VMID.ValueInt64() == int64(j.Guest)) && (m.Job.IsNull() || m.Job.ValueString() == j.ID)
 }
 
-// nodeJobs are the states of a node's jobs with its clock, or why they cannot be
-// had.
+// nodeJobs contains a node's job states and current time, or the error that prevented reading them.
 type nodeJobs struct {
 	name    string
 	now     time.Time
@@ -89,15 +88,14 @@ func readNode(ctx context.Context, client *proxmox.Client, node string) (*nodeJo
 	return n, err
 }
 
-// judge says whether a job's replica can be relied on. Without the state of a
-// job it cannot.
+// judge evaluates whether a job's replica is ready. A job without a state is not.
 func (n *nodeJobs) judge(configured proxmox.ReplicationJob, maxLag time.Duration) job {
 	state, known := n.states[configured.ID]
 	switch {
 	case n.problem != nil:
 		return newJob(configured, nil, fmt.Sprintf("node %s, which keeps the state of job %s, cannot be reached", n.name, configured.ID))
 	case !known:
-		return newJob(configured, nil, fmt.Sprintf("node %s keeps no state of job %s", n.name, configured.ID))
+		return newJob(configured, nil, fmt.Sprintf("node %s has no state for job %s", n.name, configured.ID))
 	}
 	var lag *int64
 	if age, ok := state.Lag(n.now); ok {

@@ -25,12 +25,12 @@ func newLab(t *testing.T, version string) *protocol.Lab {
 	return lab
 }
 
-// read reads until the jobs are as wanted: they run by the lab's clock.
+// read polls until the condition is met, because jobs run on the lab's clock.
 func read(t *testing.T, lab *protocol.Lab, config protocol.Object, is func(state, job protocol.Object) bool) (state, first protocol.Object) {
 	t.Helper()
 
 	for range 6000 {
-		// A provider of its own reads anew: what one has read is good for 30 s.
+		// Use a new provider each time, because a provider caches reads for 30 s.
 		server := protocol.New(t, provider.New("test")())
 		id, secret := lab.Token("full")
 		if d := server.Configure(t, protocol.Object{
@@ -78,8 +78,8 @@ func TestReplicationReady(t *testing.T) {
 	})
 }
 
-// TestReplicationFailingSince holds that a job which failed since is not ready,
-// whatever its lag.
+// TestReplicationFailingSince checks that a job that failed since its last success is not ready,
+// regardless of its lag.
 func TestReplicationFailingSince(t *testing.T) {
 	t.Parallel()
 

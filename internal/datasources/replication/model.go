@@ -9,7 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// model is what is asked for and what was found.
+// model contains the arguments and the results.
 type model struct {
 	VMID   types.Int64  `tfsdk:"vmid"`
 	Job    types.String `tfsdk:"job"`
@@ -18,7 +18,8 @@ type model struct {
 	Jobs   []job        `tfsdk:"jobs"`
 }
 
-// job is a job with its state. A nil is what is not known, or never was.
+// job is a replication job with its state. Fields are nil if they are unknown or the event never
+// occurred.
 type job struct {
 	ID              string   `tfsdk:"id"`
 	VMID            int64    `tfsdk:"vmid"`
@@ -50,7 +51,7 @@ func newJob(j proxmox.ReplicationJob, lag *int64, problems ...string) job {
 	return one
 }
 
-// stamp is a Unix time in UTC, nil for never.
+// stamp formats a Unix time in UTC. It returns nil for "never".
 func stamp(seconds codec.Int) *string {
 	if seconds <= 1 { // PVE writes 1 for "before everything else"
 		return nil

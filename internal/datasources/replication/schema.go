@@ -17,7 +17,7 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 		MarkdownDescription: "Lists storage replication jobs, and whether their replicas are up to date.\n\n" +
 			"The lag is the age of the last sync, not of the data. Jobs of guests that the token may not read (VM.Audit) are omitted.",
 		Attributes: map[string]schema.Attribute{
-			"vmid": schema.Int64Attribute{Optional: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: "Only jobs of the guest with this id."},
+			"vmid": schema.Int64Attribute{Optional: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: "Only jobs of the guest with this VMID."},
 			"job":  schema.StringAttribute{Optional: true, MarkdownDescription: "Only this job, such as `101-0`."},
 			"max_lag": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{validators.Duration()},
@@ -34,21 +34,21 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 
 func jobAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
-		"id":               computed.String("The guest's id with a number, such as `101-0`."),
-		"vmid":             computed.Int64("The guest's id."),
+		"id":               computed.String("The job's id: the guest's VMID and a number, such as `101-0`."),
+		"vmid":             computed.Int64("The guest's VMID."),
 		"source":           computed.String("The node that the guest is on."),
 		"target":           computed.String("The node that the volumes are copied to."),
 		"schedule":         computed.String("When it runs, as a calendar event."),
 		"comment":          computed.String("The job's comment."),
 		"enabled":          computed.Bool("Whether the job is enabled."),
-		"last_sync":        computed.String("When the last run that succeeded began (RFC 3339, UTC)."),
-		"last_try":         computed.String("When the last run began."),
+		"last_sync":        computed.String("When the last successful run started (RFC 3339, UTC)."),
+		"last_try":         computed.String("When the last run started."),
 		"next_sync":        computed.String("When the next run is due."),
 		"duration_seconds": computed.Float64("How long the last run took, in seconds."),
-		"fail_count":       computed.Int64("How often it has failed since its last success."),
+		"fail_count":       computed.Int64("The number of failures since the last success."),
 		"error":            computed.String("The error of the last run."),
-		"lag_seconds": computed.Int64("How long ago the last run that succeeded began, in seconds, by the node's clock. " +
-			"By this machine's clock where the token may not read the node's (Sys.Audit on the node)."),
+		"lag_seconds": computed.Int64("The seconds since the last successful run started, by the node's clock. Without Sys.Audit on the " +
+			"node, this machine's clock is used."),
 		"ready":    computed.Bool("Whether it is enabled, has not failed since its last success, and lags no more than `max_lag`."),
 		"problems": computed.StringList("Why it is not ready."),
 	}

@@ -1,4 +1,4 @@
-// Package storage holds the data source proxmox_storage.
+// Package storage implements the proxmox_storage data source.
 package storage
 
 import (
@@ -18,12 +18,12 @@ type dataSource struct{ tfbase.DataSourceBase }
 
 var _ datasource.DataSourceWithConfigure = (*dataSource)(nil)
 
-// NewDataSource returns the data source proxmox_storage.
+// NewDataSource returns the proxmox_storage data source.
 func NewDataSource() datasource.DataSource {
 	return &dataSource{tfbase.DataSourceBase{Name: "storage"}}
 }
 
-// Read reads the storage and what is on it.
+// Read reads the storage and its volumes.
 func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
 	state, ok := d.request(ctx, req, &resp.Diagnostics)
 	if !ok {
@@ -39,7 +39,7 @@ func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
 
-// request takes what is asked for out of the configuration.
+// request reads the arguments from the configuration.
 func (d *dataSource) request(ctx context.Context, req datasource.ReadRequest, diags *diag.Diagnostics) (model, bool) {
 	var (
 		state model
@@ -58,8 +58,8 @@ func (d *dataSource) request(ctx context.Context, req datasource.ReadRequest, di
 	return state, !diags.HasError()
 }
 
-// read fills in the state. PVE refuses to list a storage that is disabled or
-// not there, so that its volumes stay unknown.
+// read fills in the state. PVE cannot list a disabled or inactive storage, so its volumes stay
+// null.
 func read(ctx context.Context, client *proxmox.Client, state *model) error {
 	status, err := client.Storage.Status(ctx, state.Node, state.Name)
 	if err != nil {

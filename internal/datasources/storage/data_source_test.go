@@ -27,7 +27,7 @@ func TestStorage(t *testing.T) {
 func TestStorageVolumes(t *testing.T) {
 	t.Parallel()
 
-	// The node is the provider's default: the lab's template is on pve1.
+	// The lab's template is on pve1, which is set as the provider's default node.
 	const node = "pve1"
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{"defaults": protocol.Object{"node": node}})
 	template, err := lab.Hand.Config(t.Context(), 9000)

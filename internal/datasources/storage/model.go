@@ -8,7 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// model is a storage as one node sees it. A nil is what is not known.
+// model is a storage as one node sees it. Unknown values are nil.
 type model struct {
 	Name    string  `tfsdk:"name"`
 	Node    string  `tfsdk:"node"`
@@ -46,7 +46,7 @@ func (m *model) setStatus(s proxmox.NodeStorage) {
 	m.TotalBytes, m.UsedBytes, m.AvailableBytes = &total, &used, &available
 }
 
-// setVolumes sorts, since PVE lists volumes in no order.
+// setVolumes stores the volumes sorted by ID, because PVE returns them in no fixed order.
 func (m *model) setVolumes(volumes []proxmox.Volume) {
 	m.Volumes = make([]volumeModel, 0, len(volumes))
 	for _, v := range volumes {

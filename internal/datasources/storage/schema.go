@@ -12,7 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// contents are PVE's kinds of content (its format pve-storage-content).
+// contents are PVE's content types (its pve-storage-content format).
 var contents = []string{"images", "rootdir", "iso", "vztmpl", "backup", "snippets", "import"}
 
 // Schema describes the data source.

@@ -1,4 +1,4 @@
-// Package template holds the data source proxmox_template.
+// Package template implements the proxmox_template data source.
 package template
 
 import (
@@ -20,7 +20,7 @@ type dataSource struct{ tfbase.DataSourceBase }
 
 var _ datasource.DataSourceWithConfigure = (*dataSource)(nil)
 
-// NewDataSource returns the data source proxmox_template.
+// NewDataSource returns the proxmox_template data source.
 func NewDataSource() datasource.DataSource {
 	return &dataSource{tfbase.DataSourceBase{Name: "template"}}
 }
@@ -54,7 +54,7 @@ func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
 
-// request takes what is asked for out of the configuration.
+// request reads the search criteria from the configuration.
 func request(ctx context.Context, req datasource.ReadRequest, diags *diag.Diagnostics) wanted {
 	var (
 		vmid       types.Int64

@@ -11,13 +11,13 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// wanted is what a configuration asks for. Zero values ask for nothing.
+// wanted contains the search criteria. Zero values match everything.
 type wanted struct {
 	vmid int
 	name string
 	tags []string
 	node string
-	// mostRecent takes the newest one of several.
+	// mostRecent selects the newest of several matches.
 	mostRecent bool
 }
 
@@ -38,8 +38,7 @@ func (w wanted) String() string {
 	return text
 }
 
-// matches reports whether an entry of the cluster's list may be what is
-// wanted.
+// matches reports whether an entry of the cluster's list may be the requested template.
 func (w wanted) matches(guest proxmox.Resource) bool {
 	if w.vmid != 0 {
 		return guest.VMID == w.vmid
@@ -47,24 +46,24 @@ func (w wanted) matches(guest proxmox.Resource) bool {
 	return w.mayMatch(guest) && (guest.Name == w.name || w.name == "" && bool(guest.Template))
 }
 
-// mayMatch judges by what is never out of date in the cluster's list.
+// mayMatch checks only the fields that are never stale in the cluster's list.
 func (w wanted) mayMatch(guest proxmox.Resource) bool {
 	return guest.Type == string(guestconfig.KindVM) && (w.node == "" || guest.Node == w.node) && w.tagged(guest.Tags)
 }
 
-// tagged reports whether a guest's tags have all that are wanted, in whatever case.
+// tagged reports whether a guest has all requested tags, ignoring case.
 func (w wanted) tagged(list string) bool {
 	has := tags(strings.ToLower(list))
 	return !slices.ContainsFunc(w.tags, func(tag string) bool { return !slices.Contains(has, strings.ToLower(tag)) })
 }
 
-// notFoundError says why there is no such template.
+// notFoundError explains why no single template was found.
 type notFoundError struct{ why string }
 
 func (e *notFoundError) Error() string { return e.why }
 
-// find finds the one template that is wanted. The cluster's list only tells
-// where to look: it is up to ten seconds old, the configuration is not.
+// find returns the one template that matches. The cluster's list is up to ten seconds old, so it
+// only selects candidates; their configurations decide.
 func find(ctx context.Context, client *proxmox.Client, w wanted) (*guestconfig.Config, error) {
 	guests, err := client.View.Guests(ctx)
 	if err != nil {
@@ -105,13 +104,13 @@ func find(ctx context.Context, client *proxmox.Client, w wanted) (*guestconfig.C
 	}
 }
 
-// byAge compares when templates were made. One that was made of a clone has the time of
-// what that was cloned from, and then the higher id tells.
+// byAge compares templates by creation time. A template converted from a clone has its source's
+// time, so the higher VMID breaks ties.
 func byAge(a, b *guestconfig.Config) int {
 	return cmp.Or(cmp.Compare(a.CTime(), b.CTime()), cmp.Compare(a.VMID, b.VMID))
 }
 
-// check refuses what has the wanted vmid and still is something else.
+// check rejects a guest that has the requested VMID but is a container or on another node.
 func (w wanted) check(guest proxmox.Resource) error {
 	if guest.Type != string(guestconfig.KindVM) {
 		return &notFoundError{fmt.Sprintf("%d is a container, not a VM.", guest.VMID)}
@@ -122,15 +121,15 @@ func (w wanted) check(guest proxmox.Resource) error {
 	return nil
 }
 
-// absent tells a guest that does not exist from one that the token may not
-// see: lists leave the latter out without a word.
+// absent returns an error that distinguishes a guest that does not exist from one that the token
+// may not see, which lists silently omit.
 func (w wanted) absent(ctx context.Context, client *proxmox.Client) error {
 	if w.vmid == 0 {
 		return &notFoundError{fmt.Sprintf("The API token sees no %s. Lists show only guests on which the token has VM.Audit.", w)}
 	}
 	free, err := client.Cluster.VMIDFree(ctx, w.vmid)
 	if err != nil {
-		return fmt.Errorf("find out whether the id is taken: %w", err)
+		return fmt.Errorf("check whether the VMID is in use: %w", err)
 	}
 	if free {
 		return &notFoundError{fmt.Sprintf("No guest in the cluster has the id %d.", w.vmid)}

@@ -9,7 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// model is a template. A nil is what is not known.
+// model describes a template. Unknown values are nil.
 type model struct {
 	VMID       int64                   `tfsdk:"vmid"`
 	Name       string                  `tfsdk:"name"`
@@ -35,7 +35,7 @@ type networkModel struct {
 	Bridge *string `tfsdk:"bridge"`
 }
 
-// fromConfig takes a template's configuration and the storages of its node.
+// fromConfig builds the model from a template's configuration and its node's storages.
 func fromConfig(config *guestconfig.Config, storages []proxmox.NodeStorage) model {
 	m := model{
 		VMID:    int64(config.VMID),
@@ -69,8 +69,8 @@ func fromDisk(disk codec.Disk) diskModel {
 	return m
 }
 
-// allShared reports whether all disks are on shared storages, nil when one of
-// the storages is not known.
+// allShared reports whether all disks are on shared storages. It returns nil if any of the storages
+// is unknown.
 func allShared(disks map[string]diskModel, storages []proxmox.NodeStorage) *bool {
 	shared := map[string]bool{}
 	for _, s := range storages {
@@ -87,8 +87,7 @@ func allShared(disks map[string]diskModel, storages []proxmox.NodeStorage) *bool
 	return &all
 }
 
-// tags splits PVE's list, in which ";" separates. An empty list can read back
-// as a blank.
+// tags splits PVE's semicolon-separated list. PVE may return an empty list as a space.
 func tags(list string) []string {
 	all := codec.SplitList(list)
 	slices.Sort(all)

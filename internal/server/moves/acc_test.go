@@ -60,8 +60,9 @@ resource "proxmox_vm" "db" { name = "db" }
 resource "proxmox_container" "dns" { hostname = "dns" }
 `
 
-// withOldState gives a workspace a state of testdata. The CLI wants a binary for each provider
-// in a state, and never asks the old ones for a resource: this provider stands in for them.
+// withOldState copies a state from testdata into a workspace. The CLI needs a binary for each
+// provider in a state but never calls the old providers for a resource, so this provider's binary
+// serves as all of them.
 func withOldState(t *testing.T, workspace *cli.Workspace, file string) {
 	t.Helper()
 	state, err := os.ReadFile(filepath.Join("testdata", file))
@@ -125,7 +126,7 @@ func TestAccMoveInOneApply(t *testing.T) {
 	acctest.EmptyPlan(t, workspace)
 }
 
-// metaData has a VM's cloud-init instance id.
+// metaData returns a VM's cloud-init metadata, which contains its instance ID.
 func metaData(t *testing.T, hand *byhand.Hand, vmid int) string {
 	t.Helper()
 	var dump string

@@ -31,7 +31,7 @@ func newLab(t *testing.T) *protocol.Lab {
 	})
 }
 
-// macOf is the MAC address of a guest in these tests: BC:24:11:00:01:10 for 110.
+// macOf returns a test guest's MAC address: BC:24:11:00:01:10 for 110.
 func macOf(vmid int) string { return fmt.Sprintf("BC:24:11:00:%02d:%02d", vmid/100, vmid%100) }
 
 // unmanagedVM creates a running VM with a cloud-init password, as another provider would.
@@ -52,7 +52,7 @@ func unmanagedContainer(t *testing.T, hand *byhand.Hand, vmid int, name string) 
 	}))
 }
 
-// settingsOf is a guest's configuration without what its marker changes.
+// settingsOf returns a guest's configuration without the keys that the marker affects.
 func settingsOf(t *testing.T, hand *byhand.Hand, vmid int) (config map[string]string, marked bool) {
 	t.Helper()
 	var raw map[string]json.RawMessage
@@ -71,7 +71,7 @@ func settingsOf(t *testing.T, hand *byhand.Hand, vmid int) (config map[string]st
 	return config, marked
 }
 
-// moved moves a state and refreshes it, without errors.
+// moved moves a state and refreshes it, and fails the test on errors.
 func moved(t *testing.T, lab *protocol.Lab, from, to, state string) *protocol.Resource {
 	t.Helper()
 	r, diagnostics := lab.Move(t, from, to, state)

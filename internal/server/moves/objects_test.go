@@ -9,7 +9,8 @@ import (
 	"terraform-provider-proxmox/internal/provider"
 )
 
-// TestMoveObjectsPlanEmpty creates each object, and moves another provider's state of it.
+// TestMoveObjectsPlanEmpty creates each object, moves another provider's state of it, and expects
+// an empty plan.
 func TestMoveObjectsPlanEmpty(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -112,8 +113,8 @@ func TestMoveNamesTheBlocksToWrite(t *testing.T) {
 	}
 }
 
-// TestForeignStateUnderASharedName has the states as the CLI passes them: without the attributes
-// that this provider's schema lacks.
+// The states are given as the CLI passes them, without the attributes that this provider's schema
+// lacks.
 func TestForeignStateUnderASharedName(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)

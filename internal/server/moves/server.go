@@ -1,8 +1,8 @@
-// Package moves takes resources over from the states of bpg/proxmox and Telmate/proxmox.
+// Package moves takes over resources from the states of bpg/proxmox and Telmate/proxmox.
 //
-// A moved block is an import whose id comes from the old state. The provider need not be
-// configured when the CLI asks for the move, so the move only notes that id in private state.
-// The refresh that follows imports it, and checks that a guest is still the one of the old state.
+// A moved block becomes an import whose ID comes from the old state. The provider may be
+// unconfigured when the CLI requests the move, so the move only records that ID in private state.
+// The next refresh imports it and checks that a guest is still the one in the old state.
 package moves
 
 import (
@@ -21,19 +21,19 @@ import (
 type server struct {
 	packed.Server
 	schemas func() (*tfprotov6.GetProviderSchemaResponse, error)
-	// deferred is set once a refresh was put off, since the provider's configuration is unknown.
+	// deferred is set once a refresh was deferred because the provider's configuration is unknown.
 	deferred atomic.Bool
 }
 
-// Serve adds moves from other providers to a provider's server.
+// Serve wraps a server with support for moves from other providers.
 func Serve(ctx context.Context, inner packed.Server) packed.Server {
 	return &server{Server: inner, schemas: sync.OnceValues(func() (*tfprotov6.GetProviderSchemaResponse, error) {
 		return inner.GetProviderSchema(context.WithoutCancel(ctx), &tfprotov6.GetProviderSchemaRequest{})
 	})}
 }
 
-// MoveResourceState notes what the next refresh imports. It goes by the type's name and the
-// state's shape: OpenTofu does not send the address of the old provider.
+// MoveResourceState records what the next refresh imports. It identifies the source by type name
+// and state shape, because OpenTofu does not send the old provider's address.
 func (s *server) MoveResourceState(ctx context.Context, req *tfprotov6.MoveResourceStateRequest) (*tfprotov6.MoveResourceStateResponse, error) {
 	if req.SourceState == nil {
 		return s.Server.MoveResourceState(ctx, req)
@@ -62,8 +62,8 @@ func (s *server) MoveResourceState(ctx context.Context, req *tfprotov6.MoveResou
 	return s.moveTo(ctx, req.TargetTypeName, schema.Version, &tfprotov6.RawState{JSON: stub}, private, warnOfInlineACLs(found, old))
 }
 
-// stubState is a resource's state between its move and its refresh. The secret of a token
-// travels here, where it is marked sensitive, and not in private state.
+// stubState is a resource's state between its move and its refresh. A token's secret is kept here,
+// where it is marked sensitive, rather than in private state.
 type stubState struct {
 	VMID   json.Number `json:"vmid,omitempty"`
 	Secret string      `json:"secret,omitempty"`
@@ -79,8 +79,8 @@ func (s *server) moveTo(
 	return &tfprotov6.MoveResourceStateResponse{TargetState: typed.UpgradedState, TargetPrivate: private, Diagnostics: append(typed.Diagnostics, warnings...)}, nil
 }
 
-// UpgradeResourceState refuses the state of another provider's type of the same name, where the
-// CLI has stripped what identifies the object.
+// UpgradeResourceState rejects the state of another provider's type of the same name if the CLI has
+// stripped the attributes that identify the object.
 func (s *server) UpgradeResourceState(ctx context.Context, req *tfprotov6.UpgradeResourceStateRequest) (*tfprotov6.UpgradeResourceStateResponse, error) {
 	if req.RawState != nil && !sharedTypes[req.TypeName].opens && isForeign(req.TypeName, req.RawState.JSON) {
 		return &tfprotov6.UpgradeResourceStateResponse{Diagnostics: []*tfprotov6.Diagnostic{foreignStateError(req.TypeName)}}, nil
@@ -107,7 +107,7 @@ func (s *server) ReadResource(ctx context.Context, req *tfprotov6.ReadResourceRe
 	return read, nil
 }
 
-// importMoved imports and reads the object of a move, and checks that it is the one that was meant.
+// importMoved imports and reads the moved object, and verifies its identity.
 func (s *server) importMoved(ctx context.Context, req *tfprotov6.ReadResourceRequest, m move) (*tfprotov6.ReadResourceResponse, error) {
 	imported, err := s.ImportResourceState(ctx, &tfprotov6.ImportResourceStateRequest{
 		TypeName: req.TypeName, ID: m.ID,
@@ -132,7 +132,8 @@ func (s *server) importMoved(ctx context.Context, req *tfprotov6.ReadResourceReq
 	return read, s.finish(m, req.CurrentState, read)
 }
 
-// finish adds an error to a read that found nothing or another guest, and else the token's secret.
+// finish adds an error if the read found nothing or a different guest. Otherwise it copies a
+// token's secret into the new state.
 func (s *server) finish(m move, stub *tfprotov6.DynamicValue, read *tfprotov6.ReadResourceResponse) error {
 	schema, err := s.schemaOf(m.To)
 	if err != nil {
@@ -162,11 +163,11 @@ func (s *server) finish(m move, stub *tfprotov6.DynamicValue, read *tfprotov6.Re
 	return err
 }
 
-// PlanResourceChange refuses to plan a resource that was moved and not refreshed since.
+// PlanResourceChange fails for a resource that was moved but not yet refreshed.
 func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanResourceChangeRequest) (*tfprotov6.PlanResourceChangeResponse, error) {
 	if pending, moved := pendingMove(req.PriorPrivate); moved && !s.deferred.Load() {
 		return &tfprotov6.PlanResourceChangeResponse{Diagnostics: []*tfprotov6.Diagnostic{pending.failure("the plan does not refresh",
-			"A resource that comes from another provider is read from Proxmox VE first. Run this plan without -refresh=false.")}}, nil
+			"A resource moved from another provider must be read from Proxmox VE first. Run this plan without -refresh=false.")}}, nil
 	}
 	return s.Server.PlanResourceChange(ctx, req)
 }

@@ -5,21 +5,22 @@ import (
 	"encoding/json"
 )
 
-// sharedType is a type whose name another provider has too. Its state arrives without a move
-// where only the provider's source was changed.
+// sharedType is a resource type whose name another provider also uses. If only the provider's
+// source address was changed, its state arrives without a move.
 type sharedType struct {
-	// key is an attribute that every state of this provider has, and none of the other's.
+	// key is an attribute that all of this provider's states have and the other provider's never
+	// do.
 	key string
-	// id is the form of the import id; "" where there is nothing to import.
+	// id is the format of the import ID, or "" if there is nothing to import.
 	id string
-	// opens is set where the attributes that identify the object have the same names in both.
+	// opens is set if the identifying attributes have the same names in both providers.
 	opens bool
 }
 
-// sharedTypes include the short names that bpg/proxmox has announced for its 1.0.
+// sharedTypes includes the short names that bpg/proxmox has announced for its 1.0.
 //
-// A schema version above 0 would keep the CLI from stripping a foreign state. It would also make
-// `terraform show` fail on every existing state of this provider until its next apply.
+// A schema version above 0 would keep the CLI from stripping another provider's state, but would
+// also make `terraform show` fail on every existing state of this provider until its next apply.
 var sharedTypes = map[string]sharedType{
 	"proxmox_acl":             {key: "principal", id: "<principal>:<role>:<path>"},
 	"proxmox_acme_account":    {key: "contacts", opens: true},
@@ -38,13 +39,13 @@ var sharedTypes = map[string]sharedType{
 	"proxmox_vm":              {key: "vmid", id: "adopt:<vmid>"},
 }
 
-// isForeign reports whether another provider wrote a state of a type.
+// isForeign reports whether a state was written by another provider.
 func isForeign(typeName string, state []byte) bool {
 	shared, isShared := sharedTypes[typeName]
 	if !isShared {
 		return false
 	}
-	// Every guest passes here in every plan, and is spared the parsing.
+	// Fast path that skips parsing: this runs for every guest in every plan.
 	if shared.key == "vmid" && bytes.Contains(state, []byte(`"vmid":`)) {
 		return false
 	}

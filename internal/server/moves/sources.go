@@ -8,23 +8,24 @@ import (
 	"strings"
 )
 
-// source is what becomes of a type of another provider.
+// source describes how to move a resource type of another provider.
 type source struct {
-	// to is this provider's type.
+	// to is the target type in this provider.
 	to string
-	// id is the import id, or a guest's VMID; "" where the state lacks it.
+	// id returns the import ID or a guest's VMID, or "" if the state lacks it.
 	id func(oldState) string
-	// guest tells what a guest is recognized by; nil for other objects.
+	// guest returns the values that identify a guest. It is nil for other objects.
 	guest func(oldState) (name string, macs []string)
-	// secret is what Proxmox VE does not tell again; nil for none.
+	// secret returns a value that Proxmox VE never returns again. It may be nil.
 	secret func(oldState) string
-	// except says why one resource of the type cannot move; nil and "" let it.
+	// except returns the reason a particular resource cannot be moved, or "" if it can. It may be
+	// nil.
 	except func(oldState) string
-	// instead says what to do where the type cannot move at all.
+	// instead explains what to do if the type cannot be moved at all.
 	instead string
 }
 
-// sourceOf finds a type of Telmate/proxmox, or of bpg/proxmox by its long or its short name.
+// sourceOf looks up a type of Telmate/proxmox, or of bpg/proxmox by its long or short name.
 func sourceOf(typeName string) (source, bool) {
 	name, long := strings.CutPrefix(typeName, "proxmox_virtual_environment_")
 	if !long {
@@ -45,13 +46,14 @@ var (
 	bpgZone      = named("proxmox_sdn_zone", "id")
 	bpgRealm     = named("proxmox_realm", "realm")
 	bpgFirewall  = source{to: "proxmox_firewall", id: firewallID, instead: oneFirewall}
-	nodeSettings = source{instead: "Write a proxmox_node_settings, which takes over what is configured without an import."}
-	repository   = source{instead: "Write a proxmox_apt_repository, which takes over the repository of its handle without an import."}
+	nodeSettings = source{instead: "Write a proxmox_node_settings resource. It takes over the configured settings without an import."}
+	repository   = source{instead: "Write a proxmox_apt_repository resource. It takes over the repository with that handle without an import."}
 )
 
-const oneFirewall = "One proxmox_firewall has the options, rules, IP sets and aliases of a scope: import it once, and a guest's after the apply that adopts the guest."
+const oneFirewall = "A single proxmox_firewall manages the options, rules, IP sets and aliases of a scope, so import it only once. " +
+	"Import a guest's firewall after the apply that adopts the guest."
 
-// sources are the types of both providers, without their prefixes.
+// sources contains the types of both providers, keyed without their prefixes.
 var sources = map[string]source{
 	// bpg/proxmox.
 	"vm": bpgVM, "vm2": bpgVM, "cloned_vm": bpgVM,
@@ -94,11 +96,12 @@ var sources = map[string]source{
 	},
 	"certificate":      {to: "proxmox_certificate", id: joined("node_name"), instead: "A proxmox_certificate takes its key as a write-only attribute."},
 	"acme_certificate": {to: "proxmox_certificate", id: joined("node_name"), instead: "A proxmox_certificate orders the certificate, for the domains in proxmox_node_settings."},
-	"replication":      {to: "proxmox_replication_job", id: joined("id"), instead: "For a guest of this provider, set its replication attribute and leave the import out."},
-	"haresource":       {instead: "Set the ha attribute of the guest."},
-	"pool_membership":  {instead: "Set the pool attribute of the guest."},
-	"sdn_applier":      {instead: "Write a proxmox_sdn_apply, which needs no import."},
-	"cluster_options":  {instead: "Write a proxmox_cluster_options under another name, which takes over what is configured without an import."},
+	"replication": {to: "proxmox_replication_job", id: joined("id"), instead: "For a guest managed by this provider, set its replication " +
+		"attribute and omit the import."},
+	"haresource":      {instead: "Set the ha attribute of the guest."},
+	"pool_membership": {instead: "Set the pool attribute of the guest."},
+	"sdn_applier":     {instead: "Write a proxmox_sdn_apply, which needs no import."},
+	"cluster_options": {instead: "Write a proxmox_cluster_options resource under another name. It takes over the configured options without an import."},
 
 	"dns": nodeSettings, "hosts": nodeSettings, "time": nodeSettings, "node_config": nodeSettings,
 	"apt_repository": repository, "apt_standard_repository": repository,
@@ -115,12 +118,12 @@ var sources = map[string]source{
 	"cloud_init_disk": {instead: "The file stays in the VM's drive. To manage its content, give the VM a seed."},
 }
 
-// named is a type whose import id is the first of some attributes that is set.
+// named returns a source whose import ID is the first of the attributes that is set.
 func named(to string, attributes ...string) source {
 	return source{to: to, id: func(old oldState) string { return old.text(attributes...) }}
 }
 
-// joined is an import id of attributes with slashes between them.
+// joined builds an import ID by joining attributes with slashes.
 func joined(attributes ...string) func(oldState) string {
 	return func(old oldState) string {
 		parts := make([]string, len(attributes))
@@ -131,7 +134,8 @@ func joined(attributes ...string) func(oldState) string {
 	}
 }
 
-// vmid reads 104, "104" and "pve1/qemu/104". The node is left out: HA may have moved the guest.
+// vmid parses 104, "104" and "pve1/qemu/104". It ignores the node, because HA may have moved the
+// guest.
 func vmid(old oldState) string {
 	id, err := strconv.Atoi(path.Base(old.text("id")))
 	if err != nil || id <= 0 {
@@ -157,14 +161,15 @@ func isTemplate(old oldState) string {
 	if !old.isTrue("template") {
 		return ""
 	}
-	return "Guest " + vmid(old) + " is a template, and templates are not adopted. It can be cloned as it is, by its VMID: keep that outside vmid_range, or in vmid_range.except."
+	return "Guest " + vmid(old) + " is a template, and templates are not adopted. You can clone it by its VMID without managing it; " +
+		"keep that VMID outside vmid_range, or in vmid_range.except."
 }
 
 func fileOn(nodeAttribute string) func(oldState) string {
 	return func(old oldState) string {
 		id := old.text("id")
 		if node, _, found := strings.Cut(id, "/"); found && !strings.Contains(node, ":") {
-			return id // It has the node already, as after an import.
+			return id // It already includes the node, as it does after an import.
 		}
 		return join("/", old.text(nodeAttribute), id)
 	}
@@ -176,12 +181,12 @@ func isNoImage(old oldState) string {
 	if slices.Contains([]string{"", "iso", "vztmpl", "import"}, content) {
 		return ""
 	}
-	return "The API of Proxmox VE uploads no files of the content " + content + ". Keep the other provider for this file, or leave the file unmanaged."
+	return "The Proxmox VE API cannot upload files of content type " + content + ". Keep the other provider for this file, or leave the file unmanaged."
 }
 
 func tokenID(old oldState) string { return join("!", old.text("user_id"), old.text("token_name")) }
 
-// tokenSecret cuts the secret out of "user@realm!name=secret".
+// tokenSecret extracts the secret from "user@realm!name=secret".
 func tokenSecret(old oldState) string {
 	value := old.text("value")
 	return value[strings.LastIndex(value, "=")+1:]

@@ -8,11 +8,11 @@ import (
 	"strings"
 )
 
-// oldState is another provider's state, or a part of it. It has no schema here: the same
-// attribute is a number or a string, a block or an object, from one type or release to the next.
+// oldState is another provider's state, or a part of it. It is read without a schema: depending on
+// type and release, the same attribute is a number or a string, a block or an object.
 type oldState struct{ value any }
 
-// parseState reads a state. One that is no JSON has no attributes.
+// parseState parses a state. Invalid JSON yields a state without attributes.
 func parseState(raw []byte) oldState {
 	var state oldState
 	decoder := json.NewDecoder(bytes.NewReader(raw))
@@ -23,8 +23,8 @@ func parseState(raw []byte) oldState {
 	return state
 }
 
-// at are the values at a path such as "network.*.mac". It passes through all elements of a
-// list, and "*" through all of a map.
+// at returns the values at a path such as "network.*.mac". It descends into all elements of a list,
+// and "*" matches all keys of a map.
 func (s oldState) at(path string) []oldState {
 	step, rest, _ := strings.Cut(path, ".")
 	var found []oldState
@@ -51,7 +51,7 @@ func (s oldState) at(path string) []oldState {
 	return found
 }
 
-// texts are the strings and numbers at some paths, without the empty ones.
+// texts returns the non-empty strings and numbers at the paths.
 func (s oldState) texts(paths ...string) []string {
 	var texts []string
 	for _, path := range paths {
@@ -67,7 +67,7 @@ func (s oldState) texts(paths ...string) []string {
 	return slices.DeleteFunc(texts, func(text string) bool { return text == "" })
 }
 
-// text is the first of texts, or "".
+// text returns the first result of texts, or "".
 func (s oldState) text(paths ...string) string {
 	if texts := s.texts(paths...); len(texts) > 0 {
 		return texts[0]
@@ -79,7 +79,7 @@ func (s oldState) isTrue(path string) bool {
 	return slices.ContainsFunc(s.at(path), func(each oldState) bool { return each.value == true })
 }
 
-// join joins the parts of an id, which is "" where one is missing.
+// join joins the parts of an ID. It returns "" if any part is empty.
 func join(separator string, parts ...string) string {
 	if slices.Contains(parts, "") {
 		return ""

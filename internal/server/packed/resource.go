@@ -1,20 +1,18 @@
-// Package packed spares resources with many attributes the plugin framework's
-// walks. For each value in a state, and several times in each plan and refresh, the
-// framework looks the value's path up in the schema, and each look-up copies the
-// map of all top attributes: of a guest's seventy that is more than all else that a
-// plan does, tens of milliseconds of each guest.
+// Package packed avoids the plugin framework's schema walks for resources with many attributes.
+// Several times in each plan and refresh, the framework looks up the path of every value in the
+// schema, and each lookup copies the map of top-level attributes. For a guest, which has seventy,
+// this takes tens of milliseconds, more than the rest of the plan.
 //
-// A resource's packed variant has one attribute, a text, which holds the whole
-// value as it was received. The framework goes around in that, keeps its private
-// state and its identity as ever, and hands it to the variant, which unpacks it for
-// the resource. [Serve] sends what comes for the resource to its variant; the CLI
-// knows of none. The framework's defaults and plan modifiers are not called for
-// such a resource: it decides its plan in ModifyPlan. TestPackedSchemasAreSupported
-// rejects them in its schema, and nested sets.
+// A resource's packed variant has a single string attribute that contains the whole value as
+// received. The framework walks only that attribute, handles private state and identity as usual,
+// and calls the variant, which unpacks the value for the resource. [Serve] routes requests for the
+// resource to its variant, which the CLI never sees. The framework's defaults and plan modifiers do
+// not run for such a resource, so it must plan in ModifyPlan. TestPackedSchemasAreSupported rejects
+// them, and nested sets, in its schema.
 //
-// Without it a plan of a VM that does not change allocates several times as much. It may
-// go once the framework looks paths up without copying; TestPackedAndNot holds that both
-// ways do the same.
+// Without packing, the plan of an unchanged VM allocates several times as much. The package can be
+// removed once the framework looks up paths without copying. TestPackedAndNot checks that both ways
+// behave the same.
 package packed
 
 import (
@@ -31,45 +29,44 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 )
 
-// suffix tells the name of a variant from its resource's.
+// suffix is appended to a resource's name to form its variant's name.
 const suffix = "_packed"
 
-// attribute is the variant's only one.
+// attribute is the name of the variant's only attribute.
 const attribute = "packed"
 
 // shape is the type of a packed value.
 var shape = tftypes.Object{AttributeTypes: map[string]tftypes.Type{attribute: tftypes.String}}
 
-// Resource is what a resource has to be to have a packed variant.
+// Resource is the interface that a resource must implement to have a packed variant.
 type Resource interface {
 	resource.ResourceWithConfigure
 	resource.ResourceWithModifyPlan
 	resource.ResourceWithIdentity
-	// SpareConfig takes out of a configuration that is generated from a state what
-	// needs no saying.
+	// SpareConfig removes redundant values from a configuration generated from a state.
 	SpareConfig(ctx context.Context, config *tfsdk.State, diags *diag.Diagnostics)
 }
 
-// Of is the constructor of a resource's packed variant.
+// Of returns the constructor of a resource's packed variant.
 func Of(constructor func() Resource) func() resource.Resource {
 	of := new(full)
 	return func() resource.Resource { return &variant{constructor(), of} }
 }
 
-// full is what the resource really has, found out once.
+// full caches the resource's real schema and type.
 type full struct {
 	once   sync.Once
 	schema typed
 	typ    tftypes.Type
 }
 
-// typed is a schema that keeps its type, which the framework's makes anew each time.
+// typed is a schema that caches its type, which the framework would rebuild on every call.
 type typed struct {
 	schema.Schema
 	typ attr.Type
 }
 
-// Type is the type of the schema's values.
+// Type returns the type of the schema's values.
 func (t typed) Type() attr.Type { return t.typ }
 
 type variant struct {
@@ -77,7 +74,7 @@ type variant struct {
 	of *full
 }
 
-// full is what the resource really has.
+// full returns the resource's real schema and type.
 func (v *variant) full(ctx context.Context) *full {
 	v.of.once.Do(func() {
 		var resp resource.SchemaResponse
@@ -88,18 +85,18 @@ func (v *variant) full(ctx context.Context) *full {
 	return v.of
 }
 
-// Metadata names the variant.
+// Metadata sets the variant's type name.
 func (v *variant) Metadata(ctx context.Context, req resource.MetadataRequest, resp *resource.MetadataResponse) {
 	v.Resource.Metadata(ctx, req, resp)
 	resp.TypeName += suffix
 }
 
-// Schema is the packed one.
+// Schema returns the packed schema.
 func (v *variant) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{Attributes: map[string]schema.Attribute{attribute: schema.StringAttribute{Optional: true}}}
 }
 
-// Read unpacks for the resource, and packs what it says.
+// Read unpacks the request, calls the resource, and packs the response.
 func (v *variant) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	packed := resp.State
 	req.State = v.unpack(ctx, req.State, &resp.Diagnostics)
@@ -111,7 +108,7 @@ func (v *variant) Read(ctx context.Context, req resource.ReadRequest, resp *reso
 	resp.State = pack(resp.State, packed, &resp.Diagnostics)
 }
 
-// ModifyPlan does the same.
+// ModifyPlan unpacks the request, calls the resource, and packs the response.
 func (v *variant) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	packed, diags := resp.Plan, &resp.Diagnostics
 	req.Config = tfsdk.Config(v.unpack(ctx, tfsdk.State(req.Config), diags))
@@ -125,7 +122,7 @@ func (v *variant) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest
 	resp.Plan = tfsdk.Plan(pack(tfsdk.State(resp.Plan), tfsdk.State(packed), diags))
 }
 
-// Create does the same.
+// Create unpacks the request, calls the resource, and packs the response.
 func (v *variant) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	packed, diags := resp.State, &resp.Diagnostics
 	req.Config = tfsdk.Config(v.unpack(ctx, tfsdk.State(req.Config), diags))
@@ -138,7 +135,7 @@ func (v *variant) Create(ctx context.Context, req resource.CreateRequest, resp *
 	resp.State = pack(resp.State, packed, diags)
 }
 
-// Update does the same.
+// Update unpacks the request, calls the resource, and packs the response.
 func (v *variant) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	packed, diags := resp.State, &resp.Diagnostics
 	req.Config = tfsdk.Config(v.unpack(ctx, tfsdk.State(req.Config), diags))
@@ -152,7 +149,7 @@ func (v *variant) Update(ctx context.Context, req resource.UpdateRequest, resp *
 	resp.State = pack(resp.State, packed, diags)
 }
 
-// Delete does the same.
+// Delete unpacks the request, calls the resource, and packs the response.
 func (v *variant) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	packed, diags := resp.State, &resp.Diagnostics
 	req.State = v.unpack(ctx, req.State, diags)
@@ -164,7 +161,7 @@ func (v *variant) Delete(ctx context.Context, req resource.DeleteRequest, resp *
 	resp.State = pack(resp.State, packed, diags)
 }
 
-// unpack is a state, plan or configuration as the resource knows it.
+// unpack converts a packed state, plan or configuration to the resource's real schema.
 func (v *variant) unpack(ctx context.Context, packed tfsdk.State, diags *diag.Diagnostics) tfsdk.State {
 	of := v.full(ctx)
 	unpacked := tfsdk.State{Schema: of.schema, Raw: tftypes.NewValue(of.typ, nil)}
@@ -181,7 +178,7 @@ func (v *variant) unpack(ctx context.Context, packed tfsdk.State, diags *diag.Di
 	return unpacked
 }
 
-// pack is the reverse; old is what the framework handed over.
+// pack reverses unpack. old is the packed value that the framework passed in.
 func pack(unpacked, old tfsdk.State, diags *diag.Diagnostics) tfsdk.State {
 	if unpacked.Raw.IsNull() {
 		return tfsdk.State{Schema: old.Schema, Raw: tftypes.NewValue(shape, nil)}
@@ -194,13 +191,13 @@ func pack(unpacked, old tfsdk.State, diags *diag.Diagnostics) tfsdk.State {
 	return tfsdk.State{Schema: old.Schema, Raw: holding(content)}
 }
 
-// holding is a packed value.
+// holding wraps encoded content in a packed value.
 func holding(content tfprotov6.DynamicValue) tftypes.Value {
 	text := tftypes.NewValue(tftypes.String, string(content.MsgPack))
 	return tftypes.NewValue(shape, map[string]tftypes.Value{attribute: text})
 }
 
-// contentOf is what a packed value holds.
+// contentOf returns the encoded content of a packed value.
 func contentOf(packed tftypes.Value) (*tfprotov6.DynamicValue, error) {
 	var object map[string]tftypes.Value
 	if err := packed.As(&object); err != nil {

@@ -22,7 +22,7 @@ func SchemasOf(ctx context.Context, p provider.Provider) map[string]schema.Schem
 	return schemas
 }
 
-// Unsupported lists what a packed variant would ignore in a schema, or panic on.
+// Unsupported lists the schema features that a packed variant would ignore or panic on.
 func Unsupported(s schema.Schema) []string {
 	var found []string
 	for name := range s.Blocks {

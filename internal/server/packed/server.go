@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 )
 
-// Server is all that the framework's server serves.
+// Server is the set of protocol interfaces that the framework's server implements.
 type Server interface {
 	tfprotov6.ProviderServer
 	tfprotov6.ListResourceServer
@@ -24,11 +24,11 @@ type Server interface {
 
 type server struct {
 	Server
-	// variants are the resources that have one, by the resource's name.
+	// variants contains the packed variants by resource name.
 	variants map[string]*variant
 }
 
-// Serve serves a provider, whose packed variants nobody sees.
+// Serve returns a protocol server for a provider that hides its packed variants.
 func Serve(ctx context.Context, p provider.Provider) Server {
 	all, complete := providerserver.NewProtocol6(p)().(Server)
 	if !complete {
@@ -51,7 +51,7 @@ func variantsOf(ctx context.Context, p provider.Provider) map[string]*variant {
 	return variants
 }
 
-// GetMetadata leaves the variants out.
+// GetMetadata omits the variants.
 func (s *server) GetMetadata(ctx context.Context, req *tfprotov6.GetMetadataRequest) (*tfprotov6.GetMetadataResponse, error) {
 	resp, err := s.Server.GetMetadata(ctx, req)
 	if err == nil {
@@ -60,8 +60,8 @@ func (s *server) GetMetadata(ctx context.Context, req *tfprotov6.GetMetadataRequ
 	return resp, err
 }
 
-// GetProviderSchema leaves the variants out. It says that the server generates
-// configurations, which the framework can and does not say.
+// GetProviderSchema omits the variants. It also advertises configuration generation, which the
+// framework supports but does not advertise.
 func (s *server) GetProviderSchema(ctx context.Context, req *tfprotov6.GetProviderSchemaRequest) (*tfprotov6.GetProviderSchemaResponse, error) {
 	resp, err := s.Server.GetProviderSchema(ctx, req)
 	if err == nil {
@@ -71,7 +71,7 @@ func (s *server) GetProviderSchema(ctx context.Context, req *tfprotov6.GetProvid
 	return resp, err
 }
 
-// GetResourceIdentitySchemas leaves the variants out.
+// GetResourceIdentitySchemas omits the variants.
 func (s *server) GetResourceIdentitySchemas(
 	ctx context.Context, req *tfprotov6.GetResourceIdentitySchemasRequest,
 ) (*tfprotov6.GetResourceIdentitySchemasResponse, error) {
@@ -86,7 +86,7 @@ func hide[T any](named map[string]T) {
 	maps.DeleteFunc(named, func(name string, _ T) bool { return strings.HasSuffix(name, suffix) })
 }
 
-// ValidateResourceConfig asks the variant.
+// ValidateResourceConfig routes the request to the variant, if there is one.
 func (s *server) ValidateResourceConfig(
 	ctx context.Context, req *tfprotov6.ValidateResourceConfigRequest,
 ) (*tfprotov6.ValidateResourceConfigResponse, error) {
@@ -104,8 +104,8 @@ func (s *server) ValidateResourceConfig(
 // lenient ignores attributes that the schema lacks, as the framework does.
 var lenient = tfprotov6.UnmarshalOpts{ValueFromJSONOpts: tftypes.ValueFromJSONOpts{IgnoreUndefinedAttributes: true}}
 
-// UpgradeResourceState reads a state of the resource's own version, which is what
-// the CLI asks for each state that it reads, and leaves others to the framework.
+// UpgradeResourceState decodes a state of the current schema version, which the CLI requests for
+// every state that it reads. Other versions are left to the framework.
 func (s *server) UpgradeResourceState(ctx context.Context, req *tfprotov6.UpgradeResourceStateRequest) (*tfprotov6.UpgradeResourceStateResponse, error) {
 	v, packed := s.variants[req.TypeName]
 	if !packed || req.RawState == nil || req.Version != v.full(ctx).schema.Version {
@@ -123,7 +123,7 @@ func (s *server) UpgradeResourceState(ctx context.Context, req *tfprotov6.Upgrad
 	return &tfprotov6.UpgradeResourceStateResponse{UpgradedState: &read}, err
 }
 
-// ReadResource asks the variant.
+// ReadResource routes the request to the variant, if there is one.
 func (s *server) ReadResource(ctx context.Context, req *tfprotov6.ReadResourceRequest) (*tfprotov6.ReadResourceResponse, error) {
 	if _, packed := s.variants[req.TypeName]; !packed {
 		return s.Server.ReadResource(ctx, req)
@@ -140,7 +140,7 @@ func (s *server) ReadResource(ctx context.Context, req *tfprotov6.ReadResourceRe
 	return resp, err
 }
 
-// PlanResourceChange asks the variant.
+// PlanResourceChange routes the request to the variant, if there is one.
 func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanResourceChangeRequest) (*tfprotov6.PlanResourceChangeResponse, error) {
 	if _, packed := s.variants[req.TypeName]; !packed {
 		return s.Server.PlanResourceChange(ctx, req)
@@ -157,7 +157,7 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 	return resp, err
 }
 
-// ApplyResourceChange asks the variant.
+// ApplyResourceChange routes the request to the variant, if there is one.
 func (s *server) ApplyResourceChange(ctx context.Context, req *tfprotov6.ApplyResourceChangeRequest) (*tfprotov6.ApplyResourceChangeResponse, error) {
 	if _, packed := s.variants[req.TypeName]; !packed {
 		return s.Server.ApplyResourceChange(ctx, req)
@@ -174,8 +174,8 @@ func (s *server) ApplyResourceChange(ctx context.Context, req *tfprotov6.ApplyRe
 	return resp, err
 }
 
-// GenerateResourceConfig has the resource spare what the framework generates. What
-// cannot be spared is left as it is.
+// GenerateResourceConfig lets the resource trim the configuration that the framework generates. If
+// trimming fails, the configuration is returned unchanged.
 func (s *server) GenerateResourceConfig(ctx context.Context, req *tfprotov6.GenerateResourceConfigRequest) (*tfprotov6.GenerateResourceConfigResponse, error) {
 	resp, err := s.Server.GenerateResourceConfig(ctx, req)
 	v, packed := s.variants[req.TypeName]
@@ -197,8 +197,7 @@ func (s *server) GenerateResourceConfig(ctx context.Context, req *tfprotov6.Gene
 	return resp, err
 }
 
-// packAll packs values in their places, without reading them. What is not there,
-// or null, stays so.
+// packAll packs values in place without decoding them. Missing and null values are left unchanged.
 func packAll(values ...**tfprotov6.DynamicValue) error {
 	for _, value := range values {
 		if *value == nil {
@@ -220,7 +219,7 @@ func packAll(values ...**tfprotov6.DynamicValue) error {
 	return nil
 }
 
-// unpack unpacks a value in its place.
+// unpack unpacks a value in place.
 func unpack(value **tfprotov6.DynamicValue) error {
 	if *value == nil {
 		return nil

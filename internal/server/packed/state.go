@@ -8,10 +8,10 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 )
 
-// transcode turns a state's JSON into the MessagePack that the CLI wants back. The plugin
-// library starts a JSON decoder for each value, which is a seventh of a plan's CPU time.
-// It reports false for what only that library handles: dynamic values, and values that
-// need a conversion or are wrong.
+// transcode converts a state's JSON to the MessagePack that the CLI expects. The plugin library
+// starts a JSON decoder for each value, which costs a seventh of a plan's CPU time. transcode
+// reports false for input that only the library handles: dynamic values, and values that are
+// invalid or need a conversion.
 func transcode(typ tftypes.Type, state []byte) ([]byte, bool) {
 	decoder := json.NewDecoder(bytes.NewReader(state))
 	decoder.UseNumber()
@@ -36,7 +36,7 @@ func encode(to *msgpack.Encoder, typ tftypes.Type, value any) bool {
 		if integer, err := value.Int64(); err == nil {
 			return typ.Is(tftypes.Number) && to.EncodeInt(integer) == nil
 		}
-		return typ.Is(tftypes.Number) && to.EncodeString(value.String()) == nil // As text it keeps its precision.
+		return typ.Is(tftypes.Number) && to.EncodeString(value.String()) == nil // A string preserves the precision.
 	case []any:
 		return encodeElements(to, typ, value)
 	case map[string]any:
@@ -62,8 +62,8 @@ func encodeElements(to *msgpack.Encoder, typ tftypes.Type, elements []any) bool 
 	return done
 }
 
-// encodeMembers encodes a map, or an object with exactly the attributes of its type: those
-// that the state lacks are null, and those that the schema lacks are dropped.
+// encodeMembers encodes a map, or an object with exactly the attributes of its type: attributes
+// missing from the state are null, and those missing from the schema are dropped.
 func encodeMembers(to *msgpack.Encoder, typ tftypes.Type, members map[string]any) (done bool) {
 	switch typ := typ.(type) {
 	case tftypes.Map:

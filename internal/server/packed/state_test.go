@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 )
 
-// TestTranscode: a state that is transcoded has the value that the plugin library reads.
+// TestTranscode checks that a transcoded state has the same value that the plugin library decodes.
 func TestTranscode(t *testing.T) {
 	nic := tftypes.Object{AttributeTypes: map[string]tftypes.Type{"bridge": tftypes.String, "firewall": tftypes.Bool}}
 	typ := tftypes.Object{AttributeTypes: map[string]tftypes.Type{

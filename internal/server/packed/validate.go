@@ -14,9 +14,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types/basetypes"
 )
 
-// ValidateConfig runs the validators of the resource's own schema, then the resource's
-// own. The framework's way through a schema looks each value up by its path, which
-// for a list takes a time that grows with the square of its length.
+// ValidateConfig runs the validators of the resource's real schema, then the resource's own
+// ValidateConfig. The framework's schema walk looks up each value by its path, which is quadratic
+// in the length of a list.
 func (v *variant) ValidateConfig(ctx context.Context, req resource.ValidateConfigRequest, resp *resource.ValidateConfigResponse) {
 	req.Config = tfsdk.Config(v.unpack(ctx, tfsdk.State(req.Config), &resp.Diagnostics))
 	if resp.Diagnostics.HasError() {
@@ -31,23 +31,23 @@ func (v *variant) ValidateConfig(ctx context.Context, req resource.ValidateConfi
 	check := validation{config: req.Config, allowed: req.ClientCapabilities.WriteOnlyAttributesAllowed, diags: &resp.Diagnostics}
 	validateObject(ctx, check, path.Empty(), of.schema.Attributes, value)
 	if own, also := v.Resource.(resource.ResourceWithValidateConfig); also {
-		// It has a response of its own, so that it goes on where the schema has complained.
+		// Use a separate response, so that validation continues after schema errors.
 		var said resource.ValidateConfigResponse
 		own.ValidateConfig(ctx, req, &said)
 		resp.Diagnostics.Append(said.Diagnostics...)
 	}
 }
 
-// validation goes through a configuration once.
+// validation is the state of one pass over a configuration.
 type validation struct {
 	config tfsdk.Config
-	// allowed is whether the CLI knows write-only attributes.
+	// allowed is whether the CLI supports write-only attributes.
 	allowed bool
 	diags   *diag.Diagnostics
 }
 
-// validateObject checks the attributes of an object. Those of one that is null are null
-// too. A is the framework's own type of attributes, which has no name outside of it.
+// validateObject validates the attributes of an object. The attributes of a null object are null
+// too. A is the framework's internal attribute type, which cannot be named here.
 func validateObject[A any](ctx context.Context, c validation, at path.Path, attributes map[string]A, value attr.Value) {
 	if value.IsUnknown() {
 		return
@@ -60,7 +60,7 @@ func validateObject[A any](ctx context.Context, c validation, at path.Path, attr
 	}
 }
 
-// attribute checks one attribute; the value is nil in an object that is null.
+// attribute validates one attribute. The value is nil inside a null object.
 func (c validation) attribute(ctx context.Context, at path.Path, attribute schema.Attribute, value attr.Value) {
 	if isNull(value) {
 		if attribute.IsRequired() {
@@ -98,7 +98,7 @@ func isNull(value attr.Value) bool {
 	return value == nil || value.IsNull() || is && dynamic.IsUnderlyingValueNull()
 }
 
-// configured checks whether an attribute may have a value at all.
+// configured checks whether an attribute may be set at all.
 func (c validation) configured(at path.Path, attribute schema.Attribute, value attr.Value) {
 	switch {
 	case attribute.IsComputed() && !attribute.IsOptional():
@@ -110,7 +110,7 @@ func (c validation) configured(at path.Path, attribute schema.Attribute, value a
 	}
 }
 
-// validators runs those of one attribute.
+// validators runs the validators of one attribute.
 func (c validation) validators(ctx context.Context, at path.Path, attribute schema.Attribute, value attr.Value) {
 	switch attribute := attribute.(type) {
 	case interface{ StringValidators() []validator.String }:

@@ -17,20 +17,19 @@ import (
 // Wrap returns a server with printable diagnostics.
 func Wrap(s packed.Server) packed.Server { return printable{s} }
 
-// printable is a server whose diagnostics are safe to print. What guests, tasks and
-// Proxmox VE say is repeated in them, and the CLI prints it as it is: it might move
-// the cursor, hide what stands beside it, or fill the screen.
+// printable is a server whose diagnostics are safe to print. Diagnostics quote text from guests,
+// tasks and Proxmox VE, which the CLI prints verbatim, so it could move the cursor, hide other
+// output, or flood the screen.
 type printable struct{ packed.Server }
 
-// Longer texts lose their middle: they begin with what happened, and end with what
-// to do.
+// Longer texts are cut in the middle, because they start with the problem and end with the remedy.
 const (
 	longestSummary = 500
 	longestDetail  = 12_000
 )
 
-// text is a text without control characters other than line breaks, and without
-// those that turn the direction of writing.
+// text removes control characters other than newline and tab, and format characters such as
+// bidirectional overrides. It then shortens the result to about longest characters.
 func text(s string, longest int) string {
 	clean := []rune(strings.Map(func(r rune) rune {
 		if r != '\n' && (unicode.IsControl(r) && r != '\t' || unicode.Is(unicode.Cf, r)) {
@@ -42,7 +41,7 @@ func text(s string, longest int) string {
 		return string(clean)
 	}
 	half := longest / 2
-	return fmt.Sprintf("%s … (%d characters are left out) … %s", string(clean[:half]), len(clean)-2*half, string(clean[len(clean)-half:]))
+	return fmt.Sprintf("%s … (%d characters omitted) … %s", string(clean[:half]), len(clean)-2*half, string(clean[len(clean)-half:]))
 }
 
 func clean(diagnostics []*tfprotov6.Diagnostic) {
@@ -51,7 +50,7 @@ func clean(diagnostics []*tfprotov6.Diagnostic) {
 	}
 }
 
-// ReadResource reads a resource.
+// ReadResource sanitizes the response's diagnostics.
 func (p printable) ReadResource(ctx context.Context, req *tfprotov6.ReadResourceRequest) (*tfprotov6.ReadResourceResponse, error) {
 	resp, err := p.Server.ReadResource(ctx, req)
 	if err == nil {
@@ -60,7 +59,7 @@ func (p printable) ReadResource(ctx context.Context, req *tfprotov6.ReadResource
 	return resp, err
 }
 
-// PlanResourceChange plans a resource.
+// PlanResourceChange sanitizes the response's diagnostics.
 func (p printable) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanResourceChangeRequest) (*tfprotov6.PlanResourceChangeResponse, error) {
 	resp, err := p.Server.PlanResourceChange(ctx, req)
 	if err == nil {
@@ -69,7 +68,7 @@ func (p printable) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanRe
 	return resp, err
 }
 
-// ApplyResourceChange makes, changes or destroys a resource.
+// ApplyResourceChange sanitizes the response's diagnostics.
 func (p printable) ApplyResourceChange(ctx context.Context, req *tfprotov6.ApplyResourceChangeRequest) (*tfprotov6.ApplyResourceChangeResponse, error) {
 	resp, err := p.Server.ApplyResourceChange(ctx, req)
 	if err == nil {
@@ -78,7 +77,7 @@ func (p printable) ApplyResourceChange(ctx context.Context, req *tfprotov6.Apply
 	return resp, err
 }
 
-// ImportResourceState imports a resource.
+// ImportResourceState sanitizes the response's diagnostics.
 func (p printable) ImportResourceState(ctx context.Context, req *tfprotov6.ImportResourceStateRequest) (*tfprotov6.ImportResourceStateResponse, error) {
 	resp, err := p.Server.ImportResourceState(ctx, req)
 	if err == nil {
@@ -87,7 +86,7 @@ func (p printable) ImportResourceState(ctx context.Context, req *tfprotov6.Impor
 	return resp, err
 }
 
-// ReadDataSource reads a data source.
+// ReadDataSource sanitizes the response's diagnostics.
 func (p printable) ReadDataSource(ctx context.Context, req *tfprotov6.ReadDataSourceRequest) (*tfprotov6.ReadDataSourceResponse, error) {
 	resp, err := p.Server.ReadDataSource(ctx, req)
 	if err == nil {
@@ -96,7 +95,7 @@ func (p printable) ReadDataSource(ctx context.Context, req *tfprotov6.ReadDataSo
 	return resp, err
 }
 
-// PlanAction plans an action.
+// PlanAction sanitizes the response's diagnostics.
 func (p printable) PlanAction(ctx context.Context, req *tfprotov6.PlanActionRequest) (*tfprotov6.PlanActionResponse, error) {
 	resp, err := p.Server.PlanAction(ctx, req)
 	if err == nil {
@@ -105,7 +104,7 @@ func (p printable) PlanAction(ctx context.Context, req *tfprotov6.PlanActionRequ
 	return resp, err
 }
 
-// ListResource lists what is there.
+// ListResource sanitizes the display name and diagnostics of each result.
 func (p printable) ListResource(ctx context.Context, req *tfprotov6.ListResourceRequest) (*tfprotov6.ListResourceServerStream, error) {
 	stream, err := p.Server.ListResource(ctx, req)
 	if err == nil {
@@ -117,7 +116,7 @@ func (p printable) ListResource(ctx context.Context, req *tfprotov6.ListResource
 	return stream, err
 }
 
-// InvokeAction carries an action out.
+// InvokeAction sanitizes the action's progress messages and diagnostics.
 func (p printable) InvokeAction(ctx context.Context, req *tfprotov6.InvokeActionRequest) (*tfprotov6.InvokeActionServerStream, error) {
 	stream, err := p.Server.InvokeAction(ctx, req)
 	if err == nil {
@@ -134,7 +133,7 @@ func (p printable) InvokeAction(ctx context.Context, req *tfprotov6.InvokeAction
 	return stream, err
 }
 
-// each changes what a sequence yields.
+// each applies change to every item that a sequence yields.
 func each[T any](sequence iter.Seq[T], change func(*T)) iter.Seq[T] {
 	return func(yield func(T) bool) {
 		for item := range sequence {
