@@ -17,31 +17,30 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
-// HAService reads the HA manager, and tells it which guests to manage.
+// HAService reads the HA manager's state and configures which guests it manages.
 type HAService struct{ c *Client }
 
-// HAPatience is how long the HA manager is given before it is asked again: its round takes
-// ten seconds.
+// HAPatience is how long to wait for the HA manager before repeating a request. The manager's cycle
+// takes ten seconds.
 const HAPatience = 45 * time.Second
 
-// HAManaged is what a guest's status says of HA. It takes no more than VM.Audit,
-// but does not tell what the manager is asked for.
+// HAManaged is the HA part of a guest's status. Reading it needs only VM.Audit, but it does not
+// include the requested state.
 type HAManaged struct {
-	// Managed is false for a resource that HA ignores, as for a guest that HA does
-	// not know.
+	// Managed is false if the guest is not an HA resource, or is an ignored one.
 	Managed codec.Bool `json:"managed"`
-	// State is the manager's state, empty before it has looked.
+	// State is the manager's state for the guest. It is empty until the manager has processed it.
 	State string `json:"state"`
 }
 
-// HAStatus is the manager's view of its resources, by id ("vm:101").
+// HAStatus is the manager's view of its resources, by ID ("vm:101").
 type HAStatus struct {
-	// Quorate tells whether the node that answers is in touch with most nodes.
+	// Quorate is set if the responding node has quorum.
 	Quorate  bool
 	Services map[string]HAResource
 }
 
-// The states that a resource can be asked to have.
+// The states of an HA resource.
 const (
 	HAStarted  = "started"
 	HAStopped  = "stopped"
@@ -50,20 +49,19 @@ const (
 	HAError    = "error"
 )
 
-// HAResource is a guest under HA.
+// HAResource is a guest managed by HA.
 type HAResource struct {
 	SID  string `json:"sid"`
 	Node string `json:"node"`
-	// Requested is what the manager is asked for: "started", "stopped",
-	// "disabled" or "ignored". It is empty while the manager forgets a guest that HA is
-	// not to manage any more.
+	// Requested is the requested state: "started", "stopped", "disabled" or "ignored". It is empty
+	// while the manager is dropping a guest that was removed from HA.
 	Requested string `json:"request_state"`
-	// State is the manager's, empty before it has looked: "started", "stopped",
-	// "request_stop", "error", "fence" …
+	// State is the manager's state, such as "started", "stopped", "request_stop", "error" or
+	// "fence". It is empty until the manager has processed the resource.
 	State string `json:"crm_state"`
 
-	// The rest is configured, or PVE's default. PVE 9 has no groups, and PVE 8 no
-	// Failback.
+	// The remaining fields have their configured values or PVE's defaults. PVE 9 has no groups, and
+	// PVE 8 has no Failback.
 	MaxRestart  codec.Int   `json:"max_restart"`
 	MaxRelocate codec.Int   `json:"max_relocate"`
 	Failback    *codec.Bool `json:"failback"`
@@ -71,8 +69,8 @@ type HAResource struct {
 	Group       string      `json:"group"`
 }
 
-// Settings is what is configured, as PVE writes it, by the names of its parameters; nil
-// where HA does not know the guest.
+// Settings returns the resource's configuration in PVE's format, by parameter name. It returns nil
+// if the guest is not an HA resource.
 func (r HAResource) Settings() map[string]string {
 	if r.Requested == "" {
 		return nil
@@ -88,7 +86,7 @@ func (r HAResource) Settings() map[string]string {
 	return settings
 }
 
-// HASID is the id of a guest's HA resource.
+// HASID returns the ID of a guest's HA resource.
 func HASID(kind guestconfig.Kind, vmid int) string {
 	prefix := "vm:"
 	if kind == guestconfig.KindContainer {
@@ -97,8 +95,7 @@ func HASID(kind guestconfig.Kind, vmid int) string {
 	return prefix + strconv.Itoa(vmid)
 }
 
-// UnmarshalJSON reads PVE's list, in which quorum, master, agents and services
-// stand side by side.
+// UnmarshalJSON decodes PVE's list, which mixes entries for quorum, master, agents and services.
 func (s *HAStatus) UnmarshalJSON(data []byte) error {
 	var entries []struct {
 		HAResource
@@ -120,21 +117,19 @@ func (s *HAStatus) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// HA is the manager's view of its resources, shared by all who read it within the
-// view's life; it needs Sys.Audit on /.
+// HA returns the cached status of the HA manager. It needs Sys.Audit on /.
 func (v *View) HA(ctx context.Context) (HAStatus, error) {
 	return shared(ctx, v, viewKey[HAStatus]{viewPlace{what: "ha"}}, v.c.HA.Status)
 }
 
-// Status reads requested and actual states of all resources; it needs Sys.Audit
-// on /.
+// Status reads the requested and actual states of all resources. It needs Sys.Audit on /.
 func (s *HAService) Status(ctx context.Context) (HAStatus, error) {
 	var status HAStatus
 	err := s.c.get(ctx, at("cluster", "ha", "status", "current"), nil, &status)
 	return status, err
 }
 
-// Add has the manager manage a guest. It needs Sys.Console on /, as all changes of HA do.
+// Add puts a guest under HA. Like all HA changes, it needs Sys.Console on /.
 func (s *HAService) Add(ctx context.Context, own *Owned, u ConfigUpdate) error {
 	granted, err := own.spend()
 	if err != nil {
@@ -147,7 +142,7 @@ func (s *HAService) Add(ctx context.Context, own *Owned, u ConfigUpdate) error {
 	return s.mutate(ctx, granted, http.MethodPost, at("cluster", "ha", "resources"), params)
 }
 
-// Change changes what is configured of a guest that the manager manages.
+// Change updates a guest's HA settings.
 func (s *HAService) Change(ctx context.Context, own *Owned, u ConfigUpdate) error {
 	granted, err := own.spend()
 	if err != nil {
@@ -160,8 +155,8 @@ func (s *HAService) Change(ctx context.Context, own *Owned, u ConfigUpdate) erro
 	return s.mutate(ctx, granted, http.MethodPut, at("cluster", "ha", "resources", HASID(granted.kind, granted.vmid)), params)
 }
 
-// Remove has the manager forget a guest, which it does in its next round. The guest goes on
-// as it is. PVE 9 takes it out of the rules that name it, too.
+// Remove removes a guest from HA, which takes effect in the manager's next cycle. The guest keeps
+// its power state. PVE 9 also removes it from the HA rules.
 func (s *HAService) Remove(ctx context.Context, own *Owned) error {
 	granted, err := own.spend()
 	if err != nil {
@@ -170,8 +165,9 @@ func (s *HAService) Remove(ctx context.Context, own *Owned) error {
 	return s.mutate(ctx, granted, http.MethodDelete, at("cluster", "ha", "resources", HASID(granted.kind, granted.vmid)), url.Values{})
 }
 
-// RemoveKeepingRules is [HAService.Remove] for a guest that comes back under HA: the rules
-// go on naming it. A PVE without that choice rejects the parameter ([apierrors.UnknownParams]).
+// RemoveKeepingRules is like [HAService.Remove], but keeps the guest in the HA rules because it
+// will be added again. A PVE version without this option rejects the parameter
+// ([apierrors.UnknownParams]).
 func (s *HAService) RemoveKeepingRules(ctx context.Context, own *Owned) error {
 	granted, err := own.spend()
 	if err != nil {
@@ -186,16 +182,16 @@ func (s *HAService) mutate(ctx context.Context, granted grant, method string, pa
 	return s.c.call(granted.guard(ctx, params), method, path, params, nil)
 }
 
-// WantsUp reports whether the manager is asked to have the guest running.
+// WantsUp reports whether the requested state is running.
 func (r HAResource) WantsUp() bool { return r.Requested == HAStarted || r.Requested == "enabled" }
 
-// IsDown reports whether manager and request agree that the guest stays stopped.
+// IsDown reports whether the guest is stopped and not requested to run.
 func (r HAResource) IsDown() bool { return !r.WantsUp() && r.State == HAStopped }
 
-// HABinding is what keeps a guest under HA on some nodes: the manager moves one back
-// that is elsewhere.
+// HABinding is a rule or group that restricts an HA guest to certain nodes. The manager moves the
+// guest back if it is elsewhere.
 type HABinding struct {
-	// Name is the rule's, or the group's; "" where nothing binds the guest.
+	// Name is the name of the rule or group, or "" if the guest is unrestricted.
 	Name  string
 	Nodes []string
 }
@@ -203,8 +199,8 @@ type HABinding struct {
 // Allows reports whether the guest may stay on a node.
 func (b HABinding) Allows(node string) bool { return b.Name == "" || slices.Contains(b.Nodes, node) }
 
-// Binding finds the strict node-affinity rule of a guest, before PVE 9 its restricted
-// group. It needs Sys.Audit on /.
+// Binding returns a guest's strict node-affinity rule or, before PVE 9, its restricted group. It
+// needs Sys.Audit on /.
 func (s *HAService) Binding(ctx context.Context, kind guestconfig.Kind, vmid int) (HABinding, error) {
 	var rules []struct {
 		Name    string     `json:"rule"`
@@ -224,16 +220,16 @@ func (s *HAService) Binding(ctx context.Context, kind guestconfig.Kind, vmid int
 	return HABinding{}, err
 }
 
-// HAGroup is a group of nodes that guests under HA are kept on, before PVE 9.
+// HAGroup is a group of nodes for HA guests, as used before PVE 9.
 type HAGroup struct {
 	Name  string `json:"group"`
 	Nodes string `json:"nodes"`
-	// Restricted groups let their guests run on no other node.
+	// Restricted is set if the group's guests may not run on other nodes.
 	Restricted codec.Bool `json:"restricted"`
 }
 
-// Preferred are the nodes of the group that its guests go to as long as one is there: those
-// of the highest priority.
+// Preferred returns the group's nodes with the highest priority. Guests are placed on these as long
+// as one is available.
 func (g HAGroup) Preferred() []string {
 	var preferred []string
 	highest := -1
@@ -249,8 +245,8 @@ func (g HAGroup) Preferred() []string {
 	return preferred
 }
 
-// Groups lists the groups. PVE 9 refuses it: it has made rules of them. It needs Sys.Audit
-// on /.
+// Groups lists the HA groups. It needs Sys.Audit on /. PVE 9 rejects the call, because it has
+// migrated groups to rules.
 func (s *HAService) Groups(ctx context.Context) ([]HAGroup, error) {
 	var groups []HAGroup
 	err := s.c.get(ctx, at("cluster", "ha", "groups"), nil, &groups)
@@ -279,7 +275,7 @@ func (s *HAService) groupOf(ctx context.Context, kind guestconfig.Kind, vmid int
 	return HABinding{}, nil
 }
 
-// haNodes are the nodes of a list such as "pve1:2,pve2", without their priorities.
+// haNodes returns the nodes in a list such as "pve1:2,pve2", without their priorities.
 func haNodes(list string) []string {
 	nodes := strings.Split(list, ",")
 	for i, each := range nodes {

@@ -13,27 +13,27 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Look is what a refresh learns of a guest.
+// Look is the result of reading a guest for a refresh.
 type Look struct {
 	Ownership Ownership
-	// Node is where the guest was seen, "" where it was not.
+	// Node is where the guest was found, or "" if it was not.
 	Node string
-	// Config is nil when it could not be read.
+	// Config is nil if it could not be read.
 	Config *guestconfig.Config
-	// Status is the live state of a guest of ours; its zero value otherwise.
+	// Status is the live status of a managed guest, and zero otherwise.
 	Status GuestStatus
-	// Detail says more about what was found, for a human.
+	// Detail describes what was found, for use in messages.
 	Detail string
 }
 
-// Err is the ownership state as the gate would put it, for a message.
+// Err returns the error that the gate would return for this ownership state, for use in messages.
 func (l Look) Err(guest Guest) *OwnershipError {
 	return &OwnershipError{Ownership: l.Ownership, Kind: guest.GuestKind(), VMID: guest.VMID, Node: l.Node, UID: guest.UID, Detail: l.Detail}
 }
 
-// Inspect reads a guest for a refresh: one call of its own, beside the lists of
-// the shared view. That a guest is gone is proven, never concluded from a list.
-// The range is no matter here; an error means that nothing was learnt.
+// Inspect reads a guest for a refresh. It makes one call in addition to the view's cached lists. A
+// guest's absence is proven, never inferred from a list. The VMID range is not checked. An error
+// means that nothing is known.
 func (c *Client) Inspect(ctx context.Context, guest Guest) (Look, error) {
 	resource, listed, err := c.View.Guest(ctx, guest.VMID)
 	if apierrors.IsNoQuorum(err) {
@@ -46,7 +46,7 @@ func (c *Client) Inspect(ctx context.Context, guest Guest) (Look, error) {
 		guest.Node = resource.Node
 	}
 	if listed && c.isSilent(guest.Node) {
-		return Look{Ownership: Unreachable, Node: guest.Node, Detail: "the node did not answer a moment ago"}, nil
+		return Look{Ownership: Unreachable, Node: guest.Node, Detail: "the node did not respond to a recent request"}, nil
 	}
 	s, err := c.Gate.Look(ctx, guest)
 	if err != nil {
@@ -62,8 +62,8 @@ func (c *Client) Inspect(ctx context.Context, guest Guest) (Look, error) {
 	return look, err
 }
 
-// liveStatus takes a guest's state from its node's list. A list that is older
-// than the guest's arrival lacks it.
+// liveStatus returns a guest's status from its node's cached list, or reads it directly if that
+// list predates the guest's arrival.
 func (c *Client) liveStatus(ctx context.Context, node string, guest Guest) (GuestStatus, error) {
 	guests, err := c.View.LiveGuests(ctx, node, guest.GuestKind())
 	if err != nil {
@@ -75,13 +75,13 @@ func (c *Client) liveStatus(ctx context.Context, node string, guest Guest) (Gues
 	return c.Guests(guest.GuestKind()).Status(ctx, node, guest.VMID)
 }
 
-// isSilent reports whether a node did not answer a moment ago.
+// isSilent reports whether a node recently failed to respond.
 func (c *Client) isSilent(node string) bool { return c.wire.IsSilent(at("nodes", node)) }
 
-// findLimit bounds the configurations that are read at once.
+// findLimit is the number of configurations that are read concurrently.
 const findLimit = 8
 
-// readEach reads something of each item, some at once, and returns when all are read.
+// readEach calls read for each item, with limited concurrency, and waits for all calls.
 func readEach[T any](items []T, read func(T)) {
 	var all errgroup.Group
 	all.SetLimit(findLimit)
@@ -94,12 +94,11 @@ func readEach[T any](items []T, read func(T)) {
 	_ = all.Wait()
 }
 
-// FindByUID finds the guests of a kind in the client's range that carry the uid's marker,
-// reading the configuration of each. More than one is possible only where
-// somebody wrote a marker by hand. It fails if it found none and could not read
-// them all.
+// FindByUID returns the guests of a kind in the client's range whose marker has the UID. It reads
+// the configuration of every candidate. There is more than one match only if a marker was written
+// manually. It fails if there is no match and some guest could not be read.
 func (c *Client) FindByUID(ctx context.Context, kind guestconfig.Kind, uid string) ([]Guest, error) {
-	ctx = c.Proving(ctx) // That there is none is believed.
+	ctx = c.Proving(ctx) // The caller relies on an empty result.
 	resources, err := c.Cluster.Resources(ctx, "vm")
 	if err != nil {
 		return nil, err

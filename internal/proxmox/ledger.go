@@ -13,43 +13,42 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// ledger keeps guest ids from being used again, after the guests are gone too
-// and whichever process makes the next one. Its entries are pools within a pool:
-// "<pool>/id-<N>" stands for the id N, and to make one is atomic in PVE.
+// ledger prevents VMIDs from being reused, across processes and after their guests are deleted. Its
+// entries are nested pools: "<pool>/id-<N>" reserves VMID N, and creating a pool is atomic in PVE.
 //
-// The highest entry is the mark: what was ever given out is not above it. Lower
-// entries are deleted, in ascending order, so that few are left. Hence an id
-// that is booked may still be an old one, if it was booked, used and deleted by
-// others after the entries were listed. The list is read again to know: while
-// the entry that was the highest is there, none above it was deleted; and
-// nothing was if the new entry is the highest. Otherwise the next id is taken.
+// The highest entry is the high-water mark: no higher VMID was ever allocated. Lower entries are
+// deleted in ascending order, so that few remain. A successful reservation can therefore still be
+// an old VMID, if other processes reserved, used and deleted it after the entries were listed. To
+// detect this, the list is read again. The VMID is new if the previously highest entry still
+// exists, since then none above it was deleted, or if the new entry is the highest. Otherwise the
+// next VMID is tried.
 type ledger struct {
 	c *Client
-	// pool holds the entries; without it there is no ledger.
+	// pool is the parent of the entries. If it is empty, reservations are disabled.
 	pool string
-	// first is held while the first entry of all is made: there is nothing to
-	// compare with.
+	// first is held while the very first entry is created, because there is nothing to compare it
+	// with.
 	first chan struct{}
-	// lists shares the second look among parallel creations.
+	// lists lets parallel creates share the second read.
 	lists flight[[]int]
-	// tidying is held by who deletes entries.
+	// tidying is held while entries are deleted.
 	tidying sync.Mutex
 
 	mu sync.Mutex
-	// off is set when PVE refuses entries for lack of a privilege.
+	// off is set once PVE has rejected an entry for lack of a privilege.
 	off bool
-	// latest are the entries as last listed.
+	// latest contains the entries as last listed.
 	latest []int
-	// bases counts the bookings under way, by the entry that each compares with.
+	// bases counts the reservations in progress, by the entry that each is compared with.
 	bases map[int]int
 }
 
 const (
 	ledgerPrefix  = "id-"
 	ledgerComment = "Guest ids up to this one are not used again (Terraform)"
-	// ledgerKeep is the number of lower entries that are let be.
+	// ledgerKeep is the number of entries that may accumulate before lower ones are deleted.
 	ledgerKeep = 8
-	// maxPoolDepth is how deep PVE nests pools.
+	// maxPoolDepth is PVE's limit on nesting pools.
 	maxPoolDepth = 3
 )
 
@@ -65,7 +64,7 @@ func (l *ledger) on() bool {
 
 func (l *ledger) entry(vmid int) string { return l.pool + "/" + ledgerPrefix + strconv.Itoa(vmid) }
 
-// idOf is the id that a pool stands for.
+// idOf returns the VMID that a pool reserves.
 func (l *ledger) idOf(pool string) (int, bool) {
 	text, ours := strings.CutPrefix(pool, l.pool+"/"+ledgerPrefix)
 	if l.pool == "" || !ours {
@@ -75,8 +74,8 @@ func (l *ledger) idOf(pool string) (int, bool) {
 	return vmid, err == nil && l.c.options.VMIDRange.Contains(vmid)
 }
 
-// begin waits for the turn of making the first entry, if there is none yet, and
-// returns the entries to compare with. done ends the booking.
+// begin starts a reservation and returns the entries to compare it with. If there are none yet, it
+// waits for its turn to create the first one. done ends the reservation.
 func (l *ledger) begin(ctx context.Context, known []int) (compare []int, done func(), _ error) {
 	if len(known) == 0 && l.on() {
 		select {
@@ -107,9 +106,8 @@ func (l *ledger) end(base int) {
 	}
 }
 
-// book reserves an id above all known entries. An id that is not to be had, or
-// may be an old one, gives false, and the entries as they are now if they were
-// read.
+// book reserves a VMID above all known entries. It returns false if the VMID is unavailable or may
+// have been used before. It also returns the current entries if it read them.
 func (l *ledger) book(ctx context.Context, vmid int, known []int) (booked bool, now []int, _ error) {
 	if !l.on() {
 		return true, nil, nil
@@ -127,11 +125,11 @@ func (l *ledger) book(ctx context.Context, vmid int, known []int) (booked bool, 
 	case apierrors.IsNotFound(err):
 		return false, nil, fmt.Errorf("%w: %w", &NoLedgerError{Pool: l.pool}, err)
 	default:
-		return false, nil, fmt.Errorf("reserve the guest id %d: %w", vmid, err)
+		return false, nil, fmt.Errorf("reserve VMID %d: %w", vmid, err)
 	}
 	now, err = l.lists.do(ctx, l.list)
 	if err != nil {
-		return false, nil, fmt.Errorf("verify the reservation of the guest id %d: %w", vmid, err)
+		return false, nil, fmt.Errorf("verify the reservation of VMID %d: %w", vmid, err)
 	}
 	if !slices.Contains(now, vmid) {
 		return false, nil, &NoLedgerError{Pool: l.pool, Unseen: true}
@@ -159,8 +157,8 @@ func (l *ledger) list(ctx context.Context) ([]int, error) {
 	return entries, nil
 }
 
-// note reserves an id that the configuration names, so that it is not given out
-// later. One that was reserved before is the user's own choice.
+// note reserves an explicitly configured VMID so that it is not allocated later. Reusing a
+// previously reserved one is the user's choice, and not an error.
 func (l *ledger) note(ctx context.Context, vmid int, known []int) error {
 	if !l.on() || vmid <= highest(known) {
 		return nil
@@ -169,12 +167,12 @@ func (l *ledger) note(ctx context.Context, vmid int, known []int) error {
 	if err == nil || apierrors.IsExists(err) || apierrors.IsPermission(err) {
 		return nil
 	}
-	return fmt.Errorf("reserve the guest id %d: %w", vmid, err)
+	return fmt.Errorf("reserve VMID %d: %w", vmid, err)
 }
 
-// tidy deletes lower entries once there are several, in ascending order, and
-// none that a booking under way compares with. What fails is left for the next
-// time.
+// tidy deletes lower entries in ascending order once enough have accumulated. It keeps those that a
+// reservation in progress is compared with. Entries that cannot be deleted are left for the next
+// call.
 func (l *ledger) tidy(ctx context.Context) {
 	if !l.tidying.TryLock() {
 		return
@@ -215,19 +213,19 @@ func highest(entries []int) int {
 	return slices.Max(entries)
 }
 
-// NoLedgerError says that ids cannot be reserved in the pool that was named for
-// it.
+// NoLedgerError reports that VMIDs cannot be reserved in the configured pool.
 type NoLedgerError struct {
 	Pool string
-	// Unseen is set when entries can be made and are not listed.
+	// Unseen is set if entries can be created but are not listed.
 	Unseen bool
 }
 
 func (e *NoLedgerError) Error() string {
 	if e.Unseen {
-		return fmt.Sprintf("ids are reserved as pools within the pool %q, and the token does not see them: Pool.Audit is missing on /pool/%s, or does not propagate", e.Pool, e.Pool)
+		return fmt.Sprintf("VMIDs are reserved as nested pools in the pool %q, but the token cannot see them: Pool.Audit on /pool/%s is "+
+			"missing or does not propagate", e.Pool, e.Pool)
 	}
-	return fmt.Sprintf("ids are reserved as pools within the pool %q, which does not exist", e.Pool)
+	return fmt.Sprintf("VMIDs are reserved as nested pools in the pool %q, which does not exist", e.Pool)
 }
 
-var errPoolDepth = errors.New("lies too deep: PVE nests pools three levels deep, and ids are reserved as pools within this one")
+var errPoolDepth = errors.New("is nested too deeply: PVE allows three levels of pools, and VMIDs are reserved as nested pools in this one")

@@ -10,16 +10,15 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Mark writes our marker into the description of a guest that lacks it: one that
-// was ours and lost it, or one that is adopted. The guest is known by its smbios1
-// UUID and its creation time ([Damaged]), and its id is in the client's range;
-// nothing else is marked, and a guest that carries the marker already is left
-// alone. This and [Client.Claim] are the only changes of a guest without a marker.
+// Mark writes our marker into the description of a guest that lost it or is being adopted. The
+// guest must match its fallback identity ([Damaged]) and be in the client's range. A guest that
+// already has the marker is left unchanged. This and [Client.Claim] are the only changes to a guest
+// without a marker.
 func (c *Client) Mark(ctx context.Context, guest Guest) error {
 	return c.MarkNoting(ctx, guest, func(description string) string { return description })
 }
 
-// MarkNoting is [Client.Mark] that changes the rest of the description in the same write.
+// MarkNoting is like [Client.Mark], but also changes the rest of the description in the same write.
 func (c *Client) MarkNoting(ctx context.Context, guest Guest, note func(description string) string) error {
 	return c.Retry(ctx, func() (again bool, _ error) {
 		own, err := c.Gate.unmarked(ctx, guest)
@@ -35,11 +34,11 @@ func (c *Client) MarkNoting(ctx context.Context, guest Guest, note func(descript
 	})
 }
 
-// errTemplate says that a template is not to be adopted.
-var errTemplate = errors.New("it is a template, not a machine")
+// errTemplate reports that a template cannot be adopted.
+var errTemplate = errors.New("it is a template, not a regular guest")
 
-// unmarked permits the write of the marker into a guest without one; nil where
-// it has ours.
+// unmarked permits writing the marker to a guest that has none. It returns nil if the guest already
+// has our marker.
 func (g *Gate) unmarked(ctx context.Context, guest Guest) (*Owned, error) {
 	if err := g.CheckRange(guest); err != nil {
 		return nil, err
@@ -58,9 +57,9 @@ func (g *Gate) unmarked(ctx context.Context, guest Guest) (*Owned, error) {
 	return permit(s.seen, s.config), nil
 }
 
-// Claim writes our marker, as an unfinished guest's, into what PVE has left of a VM that it
-// could not restore, for that to be destroyed. It has nothing else ([guestconfig.Config.IsBlank]),
-// and the caller's own task made it.
+// Claim marks the leftover of a failed VM restore as an unfinished guest, so that it can be
+// destroyed. The VM must be empty ([guestconfig.Config.IsBlank]) and must have been created by the
+// caller's own task.
 func (c *Client) Claim(ctx context.Context, guest Guest) error {
 	if err := c.Gate.CheckRange(guest); err != nil {
 		return err
@@ -79,28 +78,26 @@ func (c *Client) Claim(ctx context.Context, guest Guest) error {
 	})
 }
 
-// Completion permits the write that ends a creation: "creating" goes from the
-// marker, and nothing else changes. It is granted together with the start of
-// the guest, on one read of the gate, and is the only permission that outlives
-// another call: PVE does not change a configuration when it starts a guest, and
-// the write carries that read's digest.
+// Completion permits the write that finishes a create, which only removes "creating" from the
+// marker. It comes from the same gate read as the permission to start the guest, and is the only
+// permission that outlives another call. That is safe because starting a guest does not change its
+// configuration, and the write includes that read's digest.
 type Completion struct{ own *Owned }
 
-// Config is the configuration that the gate read before the start.
+// Config returns the configuration that the gate read before the start.
 func (c *Completion) Config() *guestconfig.Config { return c.own.Config() }
 
-// Completion permits the end of a creation after the start of its guest, for which the
-// permission was used.
+// Completion returns the permission to finish a create, after o was used to start the guest.
 func (o *Owned) Completion() *Completion {
 	seen := o.permission.grant
-	seen.read = time.Time{} // The write carries the digest.
+	seen.read = time.Time{} // The write includes the digest.
 	return &Completion{own: permit(seen, o.config)}
 }
 
-// Complete ends a creation: it has to be the last call of all. Until then a run
-// that was killed leaves a guest that names itself as unfinished. Without a
-// completion, or when somebody has changed the configuration since, the gate is
-// asked anew. It returns what the gate read before.
+// Complete finishes a create and must be its last call. Until then, a killed run leaves a guest
+// that is marked as unfinished. It gets a new permission from the gate if completion is nil or the
+// configuration has changed since. It returns the configuration that the gate read before the
+// write.
 func (c *Client) Complete(ctx context.Context, guest Guest, completion *Completion) (*guestconfig.Config, error) {
 	var own *Owned
 	if completion != nil {
@@ -109,7 +106,7 @@ func (c *Client) Complete(ctx context.Context, guest Guest, completion *Completi
 	used, err := c.Gate.Perform(ctx, guest, own, func(own *Owned) error {
 		config := own.Config()
 		if marker, _ := config.Marker(); !marker.Creating {
-			return nil // The answer to an earlier try was lost.
+			return nil // The response to an earlier attempt was lost.
 		}
 		description, err := codec.JoinDescription(codec.SplitDescription(config.Description()), codec.Marker{UID: guest.UID, VMID: guest.VMID})
 		if err != nil {

@@ -13,21 +13,21 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// Migration is what PVE says of moving a VM to another node.
+// Migration is the result of PVE's precondition check for migrating a VM.
 type Migration struct {
 	Running codec.Bool `json:"running"`
-	// Allowed are the nodes that the VM can move to.
+	// Allowed lists the nodes that the VM can migrate to.
 	Allowed []string `json:"allowed_nodes"`
-	// Refused says what speaks against each other node. PVE lists those that are
-	// allowed here, too, with nothing against them.
+	// Refused contains the obstacles for each other node. PVE also lists allowed nodes here,
+	// without any.
 	Refused map[string]struct {
 		UnavailableStorages []string `json:"unavailable_storages"`
-		// UnavailableResources are devices whose resource mappings lack the node.
+		// UnavailableResources are devices whose resource mappings do not include the node.
 		UnavailableResources []string `json:"unavailable-resources"`
 	} `json:"not_allowed_nodes"`
 	LocalDisks []LocalDisk `json:"local_disks"`
-	// LocalResources are devices of the node itself that the VM has, those of
-	// resource mappings among them. MappedResources bind a VM that runs alone.
+	// LocalResources are the VM's node-local devices, including mapped ones. MappedResources
+	// prevent migration only while the VM is running.
 	LocalResources  []string `json:"local_resources"`
 	MappedResources []string `json:"mapped-resources"`
 }
@@ -38,31 +38,32 @@ type LocalDisk struct {
 	CDROM     codec.Bool `json:"cdrom"`
 	VMState   codec.Bool `json:"is_vmstate"`
 	Replicate codec.Bool `json:"replicate"`
-	// Snapshots are those that refer to it, by name.
+	// Snapshots are the snapshots that refer to the volume, by name.
 	Snapshots map[string]codec.Bool `json:"referenced_in_snapshot"`
 }
 
-// SnapshotNames lists the snapshots that refer to the volume for a message, "" for none.
+// SnapshotNames formats the snapshots that refer to the volume for a message. It returns "" if
+// there are none.
 func (d LocalDisk) SnapshotNames() string {
 	return strings.Join(slices.Sorted(maps.Keys(d.Snapshots)), ", ")
 }
 
-// CheckMigration asks whether a VM could move. It needs VM.Migrate, and the
-// node whom the VM is on has to answer.
+// CheckMigration checks whether a VM can be migrated. It needs VM.Migrate, and the VM's node must
+// be reachable.
 func (s *VMService) CheckMigration(ctx context.Context, node string, vmid int, target string) (Migration, error) {
 	var m Migration
 	err := s.c.get(ctx, s.path(node, vmid, "migrate"), url.Values{"target": {target}}, &m)
 	return m, err
 }
 
-// Refusal says why the VM cannot move to a node; "" when it can. storage is for the
-// volumes that have to be copied, "" for the one of the same name there.
+// Refusal returns why the VM cannot migrate to a node, or "" if it can. storage is the target for
+// volumes that must be copied, or "" for the storage of the same name on that node.
 func (m Migration) Refusal(target, storage string) string {
 	if devices := m.bound(); len(devices) > 0 {
-		return "it has devices of its node: " + strings.Join(devices, ", ")
+		return "it uses node-local devices: " + strings.Join(devices, ", ")
 	}
 	if disks := m.linked(); len(disks) > 0 {
-		return "it is a linked clone that depends on its template's disks there: " + strings.Join(disks, ", ")
+		return "it is a linked clone that depends on its template's local disks: " + strings.Join(disks, ", ")
 	}
 	if slices.Contains(m.Allowed, target) {
 		return ""
@@ -73,27 +74,28 @@ func (m Migration) Refusal(target, storage string) string {
 	case len(refused.UnavailableStorages) > 0:
 		return "that node has no storage " + strings.Join(refused.UnavailableStorages, ", ")
 	case len(refused.UnavailableResources) > 0:
-		return "that node is in no resource mapping of " + strings.Join(refused.UnavailableResources, ", ")
+		return "that node is not in the resource mapping of " + strings.Join(refused.UnavailableResources, ", ")
 	case known:
-		return "Proxmox VE does not allow it there (HA rules may bind it to other nodes)"
+		return "Proxmox VE does not allow it on that node (HA rules may restrict it to other nodes)"
 	}
 	return ""
 }
 
-// bound are the devices that keep the VM on its node.
+// bound returns the devices that tie the VM to its node.
 func (m Migration) bound() []string {
 	devices := slices.DeleteFunc(slices.Clone(m.LocalResources), func(slot string) bool {
 		return !bool(m.Running) && slices.Contains(m.MappedResources, slot)
 	})
 	for _, disk := range m.LocalDisks {
-		if strings.HasPrefix(disk.VolID, "/") { // PVE lists it among the volumes, and refuses it in the task.
+		if strings.HasPrefix(disk.VolID, "/") { // PVE lists it as a volume, but rejects it in the task.
 			devices = append(devices, disk.VolID)
 		}
 	}
 	return devices
 }
 
-// linked are the volumes that stand on others of their node. PVE copies none of them.
+// linked returns the linked-clone volumes, which depend on base volumes on their node. PVE cannot
+// copy them.
 func (m Migration) linked() []string {
 	var volumes []string
 	for _, disk := range m.LocalDisks {
@@ -104,8 +106,7 @@ func (m Migration) linked() []string {
 	return volumes
 }
 
-// Copied are the volumes that have to be copied, since their storage is not
-// shared.
+// Copied returns the volumes that must be copied because their storage is not shared.
 func (m Migration) Copied() []string {
 	var volumes []string
 	for _, disk := range m.LocalDisks {
@@ -116,8 +117,8 @@ func (m Migration) Copied() []string {
 	return volumes
 }
 
-// Images are the images in the VM's drives that are on no shared storage. PVE
-// copies none of them, and moves no VM that has one.
+// Images returns the ISO images in the VM's drives that are not on shared storage. PVE does not
+// copy them, and does not migrate a VM that has one.
 func (m Migration) Images() []string {
 	var images []string
 	for _, disk := range m.LocalDisks {
@@ -129,9 +130,8 @@ func (m Migration) Images() []string {
 	return images
 }
 
-// Migrate starts the move of a VM to another node, while it runs if it does.
-// Volumes on storages that are not shared are copied to the storage, "" for the one of
-// the same name there.
+// Migrate starts migrating a VM to another node, online if it is running. Volumes on non-shared
+// storage are copied to storage or, if that is "", to the storage of the same name on the target.
 func (s *VMService) Migrate(ctx context.Context, own *Owned, target, storage string, running bool) (codec.UPID, error) {
 	params := url.Values{"target": {target}, "with-local-disks": {codec.FormatBool(true)}}
 	setGiven(params, "targetstorage", storage)
@@ -141,9 +141,9 @@ func (s *VMService) Migrate(ctx context.Context, own *Owned, target, storage str
 	return s.task(ctx, own, http.MethodPost, []string{"migrate"}, params, undigested)
 }
 
-// Migrate starts the move of a container to another node. PVE moves none while it
-// runs: one that does is shut down, at most for the timeout, whole seconds, and
-// started anew there. The storage is as in [VMService.Migrate].
+// Migrate starts migrating a container to another node. PVE cannot migrate containers live, so a
+// running one is shut down, within the timeout in whole seconds, and restarted on the target.
+// storage is as in [VMService.Migrate].
 func (s *ContainerService) Migrate(ctx context.Context, own *Owned, target, storage string, running bool, timeout time.Duration) (codec.UPID, error) {
 	params := url.Values{"target": {target}}
 	setGiven(params, "target-storage", storage)

@@ -17,21 +17,21 @@ type NodeService struct{ c *Client }
 // Node is an entry of the node list.
 type Node struct {
 	Node string `json:"node"`
-	// Status is "online", "offline", or "unknown" for a node that is online and has
-	// told no figures yet, or for minutes.
+	// Status is "online", "offline" or "unknown". An unknown node is online, but has not reported
+	// statistics yet, or not for several minutes.
 	Status string `json:"status"`
 	// SSLFingerprint is the SHA-256 fingerprint of the node's own certificate.
 	SSLFingerprint string `json:"ssl_fingerprint"`
-	// What follows needs Sys.Audit on the node and is 0 otherwise. Memory is in
-	// bytes, Uptime in seconds.
+	// The remaining fields need Sys.Audit on the node, and are 0 otherwise. Memory is in bytes,
+	// Uptime in seconds.
 	MaxCPU codec.Int `json:"maxcpu"`
 	Mem    codec.Int `json:"mem"`
 	MaxMem codec.Int `json:"maxmem"`
 	Uptime codec.Int `json:"uptime"`
 }
 
-// The statuses of nodes that have told their figures, and of those that the one which
-// answers is not in touch with.
+// The statuses of a node that has reported its statistics, and of one that the responding node has
+// lost contact with.
 const (
 	nodeOnline  = "online"
 	nodeOffline = "offline"
@@ -48,7 +48,7 @@ type Interface struct {
 	Active    bool
 	Autostart bool
 	CIDR      string
-	// Ports are a bridge's ports, separated by blanks.
+	// Ports are a bridge's ports, separated by spaces.
 	Ports     string
 	VLANAware bool
 	Comments  string
@@ -69,7 +69,7 @@ func (s *NodeService) Version(ctx context.Context, node string) (Version, error)
 // Time reads a node's clock, to the second; it needs Sys.Audit on the node.
 func (s *NodeService) Time(ctx context.Context, node string) (time.Time, error) {
 	var answer struct {
-		// Time is in seconds since 1970, UTC.
+		// Time is in Unix seconds.
 		Time codec.Int `json:"time"`
 	}
 	if err := s.c.get(ctx, at("nodes", node, "time"), nil, &answer); err != nil {
@@ -78,8 +78,8 @@ func (s *NodeService) Time(ctx context.Context, node string) (time.Time, error) 
 	return time.Unix(int64(answer.Time), 0), nil
 }
 
-// CPUModels names the processors that VMs on a node may have, the cluster's own among
-// them ("custom-…") as far as the token may see them.
+// CPUModels lists the CPU models available to VMs on a node, including the custom models
+// ("custom-…") that the token can see.
 func (s *NodeService) CPUModels(ctx context.Context, node string) ([]string, error) {
 	var models []struct {
 		Name string `json:"name"`
@@ -94,8 +94,7 @@ func (s *NodeService) CPUModels(ctx context.Context, node string) ([]string, err
 	return names, nil
 }
 
-// Bridges lists what guests on a node may be attached to: bridges, and the
-// VNets of its software-defined network, as far as the token may use them.
+// Bridges lists the bridges and SDN VNets on a node that the token may attach guests to.
 func (s *NodeService) Bridges(ctx context.Context, node string) ([]Interface, error) {
 	var entries []struct {
 		Name      string     `json:"iface"`
@@ -120,8 +119,8 @@ func (s *NodeService) Bridges(ctx context.Context, node string) ([]Interface, er
 	return interfaces, nil
 }
 
-// Appliances names the container templates of PVE's own list, sorted. Each node has a copy
-// of it, which it renews once a day.
+// Appliances returns the sorted names of the container templates in PVE's appliance index. Each
+// node has its own copy of the index, which it updates daily.
 func (s *NodeService) Appliances(ctx context.Context, node string) ([]string, error) {
 	var found []struct {
 		Template string `json:"template"`
@@ -137,16 +136,16 @@ func (s *NodeService) Appliances(ctx context.Context, node string) ([]string, er
 	return names, nil
 }
 
-// NetworkConfig is the configuration of a node's network, in one file. Changes wait in
-// another one until somebody has the node apply all of them.
+// NetworkConfig is a node's network configuration, which is stored in one file. Changes are staged
+// in a second file until they are all applied together.
 type NetworkConfig struct {
-	// Interfaces are as they are once that is done.
+	// Interfaces includes the staged changes.
 	Interfaces []Object
-	// Waiting is the difference that it makes, as diff writes it; "" where nothing waits.
+	// Waiting is the diff of the staged changes, or "" if there are none.
 	Waiting string
 }
 
-// Interface finds an interface, nil where there is none.
+// Interface returns the named interface, or nil if it does not exist.
 func (c NetworkConfig) Interface(name string) Object {
 	i := slices.IndexFunc(c.Interfaces, func(each Object) bool { return each["iface"] == name })
 	if i < 0 {
@@ -155,7 +154,7 @@ func (c NetworkConfig) Interface(name string) Object {
 	return c.Interfaces[i]
 }
 
-// NetworkConfig reads the configuration of a node's network.
+// NetworkConfig reads a node's network configuration.
 func (s *NodeService) NetworkConfig(ctx context.Context, node string) (NetworkConfig, error) {
 	var answer json.RawMessage
 	waiting, err := s.c.wire.GetChanges(ctx, at("nodes", node, "network"), &answer)
@@ -166,8 +165,8 @@ func (s *NodeService) NetworkConfig(ctx context.Context, node string) (NetworkCo
 	return NetworkConfig{Interfaces: all, Waiting: waiting}, err
 }
 
-// NetworkConfig is [NodeService.NetworkConfig], read once for all who ask within the view's
-// life. It is shared: not to be changed.
+// NetworkConfig is the cached form of [NodeService.NetworkConfig]. The result is shared and must
+// not be modified.
 func (v *View) NetworkConfig(ctx context.Context, node string) (NetworkConfig, error) {
 	key := viewKey[NetworkConfig]{viewPlace{what: objectsRead, node: node}}
 	return shared(ctx, v, key, func(ctx context.Context) (NetworkConfig, error) { return v.c.Nodes.NetworkConfig(ctx, node) })

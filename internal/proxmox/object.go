@@ -17,26 +17,26 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
-// ObjectService reads and changes cluster and node objects, which PVE keeps in lists that
-// are all alike: pools, users, rules, storages … It reaches no guest: those are changed with
-// a permission of the [Gate] alone.
+// ObjectService reads and changes cluster and node objects, such as pools, users, rules and
+// storages, which PVE exposes as uniform lists. It cannot access guests, since changing those
+// requires a permission from the [Gate].
 type ObjectService struct{ c *Client }
 
-// ObjectPath is the path of a list or of one object in it, as PVE's schema writes it, with
-// names in braces: "/access/users/{userid}". What follows a question mark is a parameter
-// instead: "/pools?{poolid}", whose names may have slashes.
+// ObjectPath is the path of a list or of one object in it, with placeholders in braces as in PVE's
+// schema: "/access/users/{userid}". Placeholders after a question mark are sent as parameters, as
+// in "/pools?{poolid}", because pool names can contain slashes.
 type ObjectPath string
 
-// Object is what PVE says of one, each value as the text that it is in PVE's own
-// configuration: 1 for true, and the items of an array in lines.
+// Object is an object as PVE reports it. Values are strings in the format of PVE's configuration:
+// true is "1", and an array has one item per line.
 type Object map[string]string
 
-// route is the path of a call, and the parameters that name the object.
+// route returns the path of a call and the parameters that identify the object.
 func (p ObjectPath) route(names map[string]string) (wire.Route, url.Values, error) {
 	path, query, _ := strings.Cut(string(p), "?")
 	for _, ofGuests := range []string{"/qemu", "/lxc"} {
 		if strings.Contains(path, ofGuests) {
-			return wire.At(), nil, fmt.Errorf("%s is a path of guests, which are changed by their own calls: this is a bug in the provider", path)
+			return wire.At(), nil, fmt.Errorf("%s is a guest path and cannot be accessed as an object: this is a bug in the provider", path)
 		}
 	}
 	params := url.Values{}
@@ -60,8 +60,8 @@ func (s *ObjectService) Read(ctx context.Context, path ObjectPath, names map[str
 	return objects(answer)
 }
 
-// Change makes, changes or deletes an object, and waits where PVE makes a task of it. What
-// PVE answers is returned, as for a new token's secret.
+// Change creates, updates or deletes an object, and waits if PVE runs the change as a task. It
+// returns the object in PVE's response, if any, such as a new token's secret.
 func (s *ObjectService) Change(ctx context.Context, method string, path ObjectPath, names map[string]string, params url.Values) (Object, error) {
 	route, named, err := path.route(names)
 	if err != nil {
@@ -76,7 +76,7 @@ func (s *ObjectService) Change(ctx context.Context, method string, path ObjectPa
 	if text, err := codec.Scalar(answer); err == nil {
 		upid, err := codec.ParseUPID(text)
 		if err != nil {
-			return nil, nil // Most calls answer nothing, or the object's own name.
+			return nil, nil // Most calls return nothing, or the object's name.
 		}
 		_, err = s.c.Tasks.Wait(ctx, upid, WaitOptions{})
 		return nil, err
@@ -88,14 +88,14 @@ func (s *ObjectService) Change(ctx context.Context, method string, path ObjectPa
 	return told[0], nil
 }
 
-// Delete deletes an object. If that is gone already, the error is PVE's own.
+// Delete deletes an object. If it no longer exists, PVE's error is returned unchanged.
 func (s *ObjectService) Delete(ctx context.Context, path ObjectPath, names map[string]string, params url.Values) error {
 	_, err := s.Change(ctx, http.MethodDelete, path, names, params)
 	return err
 }
 
-// dropObjects forgets the lists after a change: one object may name another. What the
-// token may do changes with users, roles and pools.
+// dropObjects invalidates all cached lists after a change, because objects can refer to each other.
+// It also invalidates the token's privileges, which depend on users, roles and pools.
 func (v *View) dropObjects() {
 	v.mu.Lock()
 	maps.DeleteFunc(v.entries, func(key anyKey, _ *viewEntry) bool { return key.of().what == objectsRead })
@@ -103,14 +103,14 @@ func (v *View) dropObjects() {
 	v.dropPermissions()
 }
 
-// objects reads an array of objects, or a single one.
+// objects decodes an array of objects, or a single object.
 func objects(answer json.RawMessage) ([]Object, error) {
 	var raw []map[string]json.RawMessage
 	if bytes.HasPrefix(bytes.TrimSpace(answer), []byte("{")) {
 		answer = slices.Concat([]byte("["), answer, []byte("]"))
 	}
 	if err := json.Unmarshal(answer, &raw); err != nil {
-		return nil, fmt.Errorf("read what Proxmox VE says of objects: %w", err)
+		return nil, fmt.Errorf("decode the objects in Proxmox VE's response: %w", err)
 	}
 	all := make([]Object, len(raw))
 	for i, each := range raw {
@@ -122,7 +122,7 @@ func objects(answer json.RawMessage) ([]Object, error) {
 	return all, nil
 }
 
-// Inner are the objects that a value holds: an array of them has each in a line.
+// Inner decodes the objects nested in a value, one per line.
 func Inner(value string) []Object {
 	all, err := objects(json.RawMessage("[" + strings.ReplaceAll(value, "\n", ",") + "]"))
 	if err != nil {
@@ -131,8 +131,8 @@ func Inner(value string) []Object {
 	return all
 }
 
-// objectText is a value as text: an array has its items in lines, and an object, which no
-// setting reads, stays JSON.
+// objectText converts a JSON value to a string. An array becomes one item per line. An object,
+// which no setting reads, remains JSON.
 func objectText(value json.RawMessage) string {
 	var items []json.RawMessage
 	if json.Unmarshal(value, &items) == nil && items != nil {
@@ -154,8 +154,8 @@ func objectText(value json.RawMessage) string {
 	}
 }
 
-// Properties makes of the values that PVE shows as objects the property strings again that
-// they are in its configuration.
+// Properties converts values that PVE returns as JSON objects back to the property strings in its
+// configuration.
 func (o Object) Properties() {
 	for key, value := range o {
 		var properties map[string]json.RawMessage
@@ -171,16 +171,17 @@ func (o Object) Properties() {
 }
 
 const (
-	// objectsRead is what the view calls lists of objects, rememberedRead what [Remember] keeps.
+	// objectsRead and rememberedRead are the cache categories of object lists and of values stored
+	// by [Remember].
 	objectsRead, rememberedRead = "objects", "remembered"
-	// runLife is how long something is good for that is read once in a plan or an apply.
+	// runLife is the cache lifetime of values that are read once per plan or apply.
 	runLife = 10 * time.Minute
-	// lifePerObject lets a long list live longer than [viewLife]. A run takes longer with more
-	// objects, and reading their list at fixed intervals would make its cost quadratic.
+	// lifePerObject extends the cache lifetime of a long list beyond [viewLife]. A run takes longer
+	// with more objects, so rereading their list at fixed intervals would make its cost quadratic.
 	lifePerObject = 300 * time.Millisecond
 )
 
-// Listing is a list of objects as it was read at one time. It is shared: not to be changed.
+// Listing is a snapshot of a list of objects. It is shared and must not be modified.
 type Listing struct {
 	Objects []Object
 
@@ -188,14 +189,14 @@ type Listing struct {
 	derived sync.Map
 }
 
-// Derive computes something from a listing, such as an index, once for all who ask by that name.
+// Derive computes a value from a listing, such as an index, and caches it under name.
 func Derive[T any](l *Listing, name string, compute func([]Object) T) T {
 	once, _ := l.derived.LoadOrStore(name, sync.OnceValue(func() T { return compute(l.Objects) }))
 	return once.(func() T)()
 }
 
-// Listing is [ObjectService.Read], read once for all who ask until an object is changed or
-// the list is too old.
+// Listing is the cached form of [ObjectService.Read]. The list is read again once an object is
+// changed or the list expires.
 func (v *View) Listing(ctx context.Context, path ObjectPath, names map[string]string, query url.Values) (*Listing, error) {
 	route, params, err := path.route(names)
 	if err != nil {
@@ -218,7 +219,7 @@ func (l *Listing) outdated(now time.Time) bool {
 	return now.Sub(l.read) >= max(viewLife, time.Duration(len(l.Objects))*lifePerObject)
 }
 
-// List is the objects of [View.Listing].
+// List returns the objects of [View.Listing].
 func (v *View) List(ctx context.Context, path ObjectPath, names map[string]string, query url.Values) ([]Object, error) {
 	listing, err := v.Listing(ctx, path, names, query)
 	if err != nil {
@@ -227,8 +228,8 @@ func (v *View) List(ctx context.Context, path ObjectPath, names map[string]strin
 	return listing.Objects, nil
 }
 
-// Remember loads something once in a run. Changes do not invalidate it, so that it can spare
-// a call but never prove anything.
+// Remember loads a value once per run. Changes do not invalidate it, so it can save a call but must
+// not be used as proof.
 func Remember[T any](ctx context.Context, v *View, name string, load func(context.Context) (T, error)) (T, error) {
 	return shared(ctx, v, viewKey[T]{viewPlace{what: rememberedRead, id: name, life: runLife}}, load)
 }

@@ -9,54 +9,54 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
-// Options says how to reach a cluster, as whom, and within which bounds.
+// Options configures a client's connection, credentials and limits.
 type Options struct {
 	Connection
 
-	// VMIDRange bounds the guests that this client may make or change.
+	// VMIDRange limits the guests that this client may create or change.
 	VMIDRange VMIDRange
-	// TemplateRange bounds the templates that [Client.Templates] may make or change. It has
-	// no id in common with VMIDRange.
+	// TemplateRange limits the templates that [Client.Templates] may create or change. It must not
+	// overlap VMIDRange.
 	TemplateRange VMIDRange
-	// FenceScope lists what may be fenced though it is not ours.
+	// FenceScope lists the unmanaged targets that may be fenced.
 	FenceScope FenceScope
-	// LedgerPool is the pool in which guest ids are reserved, so that none is used
-	// twice. Empty means that the highest id in use is all there is to go by.
+	// LedgerPool is the pool in which VMIDs are reserved, so that none is reused. If it is empty,
+	// allocation relies only on the highest VMID in use.
 	LedgerPool string
-	// Limits bounds what runs at once.
+	// Limits are the concurrency limits.
 	Limits limiter.Limits
-	// Aliases is nil where no other provider configuration is known.
+	// Aliases is nil if no other provider configuration is known.
 	Aliases Aliases
 }
 
-// What says how to reach a cluster. Nobody else is to have the rest of that package: its
-// calls know no ownership.
+// The connection types of package wire. The rest of that package stays private to the client,
+// because its calls do not check ownership.
 type (
-	// Connection says how to reach a cluster, and as whom.
+	// Connection contains the endpoints and credentials of a cluster.
 	Connection = wire.Connection
-	// Ticket is what PVE gives a user who signs in.
+	// Ticket is what PVE issues to a user who logs in.
 	Ticket = wire.Ticket
-	// RetryPolicy bounds repetition.
+	// RetryPolicy limits retries.
 	RetryPolicy = wire.RetryPolicy
 	// LogFunc receives an event with its fields.
 	LogFunc = wire.LogFunc
 	// OptionError is one problem with one option.
 	OptionError = wire.OptionError
-	// Clock is what the client knows of time, so that tests need not wait.
+	// Clock is the client's source of time. Tests replace it to avoid waiting.
 	Clock = wire.Clock
-	// SystemClock is the time of this machine.
+	// SystemClock is the real clock.
 	SystemClock = wire.SystemClock
 )
 
-// VMIDRange is an inclusive range of guest ids. Its zero value means that none
-// is configured.
+// VMIDRange is an inclusive range of VMIDs. The zero value means that none is configured.
 type VMIDRange struct {
 	First, Last int
-	// Except are ids between the two that are outside the range, in ascending order.
+	// Except lists the excluded VMIDs between First and Last, in ascending order.
 	Except []int
 }
 
-// NewVMIDRange returns a range without some ids. Those that are outside it anyway are ignored.
+// NewVMIDRange returns a range that excludes the given VMIDs. Exclusions outside the range are
+// ignored.
 func NewVMIDRange(first, last int, except []int) VMIDRange {
 	r := VMIDRange{First: first, Last: last}
 	for _, vmid := range slices.Compact(slices.Sorted(slices.Values(except))) {
@@ -67,17 +67,16 @@ func NewVMIDRange(first, last int, except []int) VMIDRange {
 	return r
 }
 
-// Configured reports whether a range was given at all.
+// Configured reports whether a range is set.
 func (r VMIDRange) Configured() bool { return r.First != 0 || r.Last != 0 }
 
-// Contains reports whether a guest id lies inside the range. No id lies inside
-// a range that is not configured.
+// Contains reports whether a VMID is in the range. An unconfigured range contains none.
 func (r VMIDRange) Contains(vmid int) bool {
 	_, excepted := slices.BinarySearch(r.Except, vmid)
 	return r.Configured() && r.First <= vmid && vmid <= r.Last && !excepted
 }
 
-// after is the range's lowest id above vmid, or an id above the range.
+// after returns the range's lowest VMID above vmid, or one above the range if there is none.
 func (r VMIDRange) after(vmid int) int {
 	for vmid = max(vmid+1, r.First); vmid <= r.Last && !r.Contains(vmid); {
 		vmid++
@@ -85,13 +84,13 @@ func (r VMIDRange) after(vmid int) int {
 	return vmid
 }
 
-// above counts the range's ids above vmid.
+// above counts the range's VMIDs above vmid.
 func (r VMIDRange) above(vmid int) int {
 	below, _ := slices.BinarySearch(r.Except, vmid+1)
 	return max(r.Last-max(vmid, r.First-1), 0) - len(r.Except[below:])
 }
 
-// firstShared is the lowest id that two ranges have in common, 0 for none.
+// firstShared returns the lowest VMID that is in both ranges, or 0 if there is none.
 func (r VMIDRange) firstShared(other VMIDRange) int {
 	for vmid := max(r.First, other.First); vmid <= min(r.Last, other.Last); vmid++ {
 		if r.Contains(vmid) && other.Contains(vmid) {
@@ -101,7 +100,7 @@ func (r VMIDRange) firstShared(other VMIDRange) int {
 	return 0
 }
 
-// Size is the number of ids in the range.
+// Size returns the number of VMIDs in the range.
 func (r VMIDRange) Size() int {
 	if !r.Configured() {
 		return 0
@@ -109,7 +108,7 @@ func (r VMIDRange) Size() int {
 	return r.above(r.First - 1)
 }
 
-// namedExceptions is how many excepted ids a message lists.
+// namedExceptions is the number of excluded VMIDs that a message lists.
 const namedExceptions = 10
 
 func (r VMIDRange) String() string {
@@ -124,10 +123,10 @@ func (r VMIDRange) String() string {
 	return text
 }
 
-// defaultRequests are as many as one node answers well.
+// defaultRequests is the number of concurrent requests that one node handles well.
 const defaultRequests = 16
 
-// PVE's bounds of a guest's id.
+// PVE's limits for a VMID.
 const (
 	minVMID = 100
 	maxVMID = 999_999_999
@@ -143,7 +142,8 @@ func (o *Options) check(p *wire.Problems) {
 	o.VMIDRange.check("VMIDRange", p)
 	o.TemplateRange.check("TemplateRange", p)
 	if shared := o.VMIDRange.firstShared(o.TemplateRange); shared != 0 {
-		p.Add("TemplateRange", fmt.Sprintf("has ids in common with the range of guests, %s, such as %d: move one, or list them in the other's except", o.VMIDRange, shared))
+		p.Add("TemplateRange", fmt.Sprintf("overlaps the VMID range for guests, %s, for example at %d: move one of the ranges, or list "+
+			"the shared VMIDs in the except attribute of one", o.VMIDRange, shared))
 	}
 }
 
@@ -151,10 +151,10 @@ func (r VMIDRange) check(field string, p *wire.Problems) {
 	switch {
 	case !r.Configured():
 	case r.First < minVMID || r.Last > maxVMID:
-		p.Add(field, "PVE's guest ids lie between 100 and 999999999")
+		p.Add(field, "VMIDs must be between 100 and 999999999")
 	case r.First > r.Last:
-		p.Add(field, "the first id is above the last")
+		p.Add(field, "the first VMID is greater than the last")
 	case r.Size() == 0:
-		p.Add(field, "except leaves no id")
+		p.Add(field, "except excludes every VMID in the range")
 	}
 }

@@ -13,21 +13,21 @@ import (
 // PoolService manages pools.
 type PoolService struct{ c *Client }
 
-// Pool is a pool.
+// Pool is a resource pool.
 type Pool struct {
 	ID      string `json:"poolid"`
 	Comment string `json:"comment"`
 }
 
-// List lists the pools that the token may see, nested ones ("a/b") too.
+// List lists the pools that the token can see, including nested ones ("a/b").
 func (s *PoolService) List(ctx context.Context) ([]Pool, error) {
 	var pools []Pool
 	err := s.c.get(ctx, at("pools"), nil, &pools)
 	return pools, err
 }
 
-// Exists reports whether there is a pool: PVE tells that of a named one whatever the
-// token may see.
+// Exists reports whether a pool exists. When asked by name, PVE reports this even if the token
+// cannot see the pool.
 func (s *PoolService) Exists(ctx context.Context, id string) (bool, error) {
 	err := s.c.get(ctx, at("pools"), url.Values{"poolid": {id}}, nil)
 	if apierrors.IsNotFound(err) {
@@ -36,8 +36,7 @@ func (s *PoolService) Exists(ctx context.Context, id string) (bool, error) {
 	return err == nil, err
 }
 
-// Create makes a pool; an existing one is an error ([IsExists]). It needs
-// Pool.Allocate.
+// Create creates a pool. It fails if the pool exists ([IsExists]), and needs Pool.Allocate.
 func (s *PoolService) Create(ctx context.Context, id, comment string) error {
 	params := url.Values{"poolid": {id}}
 	setGiven(params, "comment", comment)
@@ -49,8 +48,8 @@ func (s *PoolService) Delete(ctx context.Context, id string) error {
 	return s.c.call(ctx, http.MethodDelete, at("pools"), url.Values{"poolid": {id}}, nil)
 }
 
-// Join makes a guest a member of a pool, and takes it out of the one that it is in. PVE
-// refuses a member. It needs Pool.Allocate on both pools and VM.Allocate on the guest.
+// Join moves a guest from its current pool, if any, to another. PVE rejects a guest that is already
+// a member. It needs Pool.Allocate on both pools and VM.Allocate on the guest.
 func (s *PoolService) Join(ctx context.Context, own *Owned, id string) error {
 	granted, err := own.spend()
 	if err != nil {

@@ -12,39 +12,37 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
-// A node that has lost quorum goes on answering from what it knew: an id that is
-// taken elsewhere is free for it, and a guest stopped that runs on another node. So
-// before each proof an endpoint's node is asked how it stands to its cluster (see
-// [Client.Proving]). Other calls go without, as long as nothing speaks against it: the
-// list that begins every refresh shows which nodes are online, and without quorum PVE
-// refuses to write.
+// A node that has lost quorum keeps responding with stale data: it reports a VMID as free that is
+// taken elsewhere, and a guest as stopped that runs on another node. So before a read is used as
+// proof, the endpoint's node is checked for quorum (see [Client.Proving]). Other calls skip the
+// check unless there is a sign of trouble: the list that starts every refresh shows which nodes are
+// online, and PVE rejects writes without quorum.
 //
-// A node that is cut off learns it after some 15 seconds (corosync's time-outs).
-// Nothing can start elsewhere sooner: the others learn it no earlier, and HA waits a
-// minute more.
+// A node notices that it is cut off after about 15 seconds (corosync's timeouts). Nothing can start
+// elsewhere before then, because the other nodes notice no sooner, and HA waits another minute.
 //
-// A node without corosync has no quorum either, and does not look it. Where corosync has
-// stopped, the others stay online in its lists, and are unknown after five minutes; and
-// /cluster/status goes on saying "quorate", since PVE's workers keep that until the
-// members change. Where the node has booted without corosync, it answers as one that is
-// in no cluster. HA's status alone looks at the cluster file system each time, with or
-// without HA in use.
+// A node without corosync has no quorum either, but does not show it. If corosync has stopped, the
+// node lists the others as online, and as unknown after five minutes. /cluster/status keeps
+// reporting "quorate", because PVE's workers cache that until the membership changes. If the node
+// booted without corosync, it responds like a standalone node. Only the HA status checks the
+// cluster file system on every call, whether or not HA is in use.
 
-// broadcastWait is how long a node may take to hear of the others: pvestatd tells the
-// cluster every ten seconds.
+// broadcastWait is how long a node may take to hear from the others. pvestatd broadcasts every ten
+// seconds.
 const broadcastWait = 15 * time.Second
 
-// membershipTimeout bounds the question how a node stands, which it answers from memory.
+// membershipTimeout is the timeout of a membership check, which a node serves from memory.
 const membershipTimeout = 30 * time.Second
 
-// learnt is what asking for the quorum has shown, beyond the answer.
+// learnt caches what quorum checks have found in addition to their results.
 type learnt struct {
-	// standalone are the endpoints whose nodes are in no cluster, awaited those that have
-	// had their time to hear of the others.
+	// standalone contains the endpoints of standalone nodes. awaited contains those that have
+	// already been given time to hear from the other nodes.
 	standalone, awaited sync.Map
-	// counted are the nodes as they were last counted, nil for a token that need not count.
+	// counted contains the node statuses of the last count, or nil if the token does not need to
+	// count.
 	counted atomic.Pointer[nodeStatuses]
-	// quorate is the last status of a node that had quorum.
+	// quorate is the latest status from a node that had quorum.
 	quorate atomic.Pointer[askedStatus]
 }
 
@@ -53,8 +51,8 @@ type askedStatus struct {
 	asked  time.Time
 }
 
-// ProvingStatus is [Client.Proving] for a proof that begins with the cluster's status. That is
-// the one by which the node has just shown its quorum, so that it takes no call of its own.
+// ProvingStatus is [Client.Proving] for a proof that starts with the cluster's status. It reuses
+// the status from the quorum check to save a call.
 func (c *Client) ProvingStatus(ctx context.Context) (context.Context, ClusterStatus, error) {
 	began := c.Clock.Now()
 	ctx = c.Proving(ctx)
@@ -68,14 +66,14 @@ func (c *Client) ProvingStatus(ctx context.Context) (context.Context, ClusterSta
 	return ctx, status, err
 }
 
-// Proving is for calls that something is to be proven by, such as that a guest is
-// gone or stopped: they are answered by a node that said no earlier than now that it
-// has quorum, or fail with a [*apierrors.NoQuorumError].
+// Proving returns a context for calls whose results serve as proof, for example that a guest is
+// deleted or stopped. Each call is served by a node that has confirmed its quorum since the context
+// was created, or fails with a [*apierrors.NoQuorumError].
 func (c *Client) Proving(ctx context.Context) context.Context { return c.wire.Proving(ctx) }
 
-// CheckQuorum returns a [*apierrors.NoQuorumError] if endpoints answer, and the node of
-// none has quorum, as far as the shared list of the cluster and earlier proofs tell. That
-// nobody answers is for the next call to tell.
+// CheckQuorum returns a [*apierrors.NoQuorumError] if endpoints respond but none of their nodes has
+// quorum, according to the cached resource list and earlier checks. Unreachable endpoints are not
+// an error here; the next call reports them.
 func (v *View) CheckQuorum(ctx context.Context) error {
 	if _, err := v.Census(ctx); apierrors.IsNoQuorum(err) {
 		return err
@@ -83,11 +81,11 @@ func (v *View) CheckQuorum(ctx context.Context) error {
 	return v.c.wire.CheckQuorum(ctx)
 }
 
-// CheckQuorum is the same, asked of the nodes themselves and now.
+// CheckQuorum is like [View.CheckQuorum], but queries the nodes now.
 func (c *Client) CheckQuorum(ctx context.Context) error { return c.wire.CheckQuorum(c.Proving(ctx)) }
 
-// Seek calls look, and once more as a proof where that finds nothing: a node without
-// quorum lacks what was made since it lost the others.
+// Seek calls look and, if that finds nothing, calls it again on a quorate node. A node without
+// quorum does not have objects that were created since it was cut off.
 func (c *Client) Seek(ctx context.Context, look func(context.Context) (there bool, err error)) (there bool, err error) {
 	if there, err = look(ctx); there || err != nil {
 		return there, err
@@ -95,11 +93,10 @@ func (c *Client) Seek(ctx context.Context, look func(context.Context) (there boo
 	return look(c.Proving(ctx))
 }
 
-// askMembership asks an endpoint how its node stands, and whether it belongs to the
-// cluster that was configured.
+// askMembership checks whether an endpoint's node has quorum and belongs to the configured cluster.
 func (c *Client) askMembership(ctx context.Context, on wire.Endpoint) (wire.Membership, error) {
 	m := wire.Membership{Asked: c.Clock.Now()}
-	// The call that led here may be under a deadline, but not under its guard.
+	// The check inherits the triggering call's deadline, but not its guard.
 	bounded, cancel := context.WithTimeout(wire.Guarded(ctx), membershipTimeout)
 	defer cancel()
 	var status ClusterStatus
@@ -108,7 +105,7 @@ func (c *Client) askMembership(ctx context.Context, on wire.Endpoint) (wire.Memb
 	want := c.options.Cluster
 	switch {
 	case apierrors.IsPermission(err) && want != "":
-		return m, fmt.Errorf("cannot tell which cluster %s belongs to, which needs Sys.Audit on /: %w", on.Host, err)
+		return m, fmt.Errorf("cannot determine which cluster %s belongs to without Sys.Audit on /: %w", on.Host, err)
 	case apierrors.IsPermission(err):
 		err = c.countNodes(bounded, on, &m)
 	case err == nil:
@@ -120,8 +117,8 @@ func (c *Client) askMembership(ctx context.Context, on wire.Endpoint) (wire.Memb
 	return m, err
 }
 
-// readStatus believes a status that says no quorum. Any other is checked, but that of a
-// node in no cluster only once. Where HA's files are broken, the nodes are counted.
+// readStatus trusts a status that reports no quorum, and verifies any other against the HA status,
+// though only once for a standalone node. If HA's files are broken, it counts the nodes instead.
 func (c *Client) readStatus(ctx context.Context, status ClusterStatus, on wire.Endpoint, m *wire.Membership) error {
 	unchecked := false
 	if _, known := c.learnt.standalone.Load(on.Host); status.Quorate && (status.Name != "" || !known) {
@@ -159,8 +156,8 @@ func (c *Client) readStatus(ctx context.Context, status ClusterStatus, on wire.E
 	return nil
 }
 
-// countNodes is for a token without Sys.Audit on /, which sees the nodes and not
-// whether those that are online make a quorum: it takes most of them then.
+// countNodes requires a majority of the nodes to be online. It is the fallback for a token without
+// Sys.Audit on /, which can see the nodes but not whether they have quorum.
 func (c *Client) countNodes(ctx context.Context, on wire.Endpoint, m *wire.Membership) error {
 	nodes, err := c.heardNodes(ctx, on)
 	if err != nil {
@@ -188,9 +185,9 @@ func (c *Client) countNodes(ctx context.Context, on wire.Endpoint, m *wire.Membe
 	return nil
 }
 
-// crossCheck is for a proof that a guest is on a node, or with "" on none, where the quorum
-// was only counted. A node whose corosync has just stopped passes the count, but it still
-// hands calls on: the other nodes are asked whether they have the guest.
+// crossCheck verifies that a guest is on node, or on no node if node is "", when quorum was only
+// established by counting. A node whose corosync has just stopped passes the count but still
+// proxies calls, so the other nodes are asked whether they have the guest.
 func (c *Client) crossCheck(ctx context.Context, guest Guest, node string) (doubt string, err error) {
 	counted := c.learnt.counted.Load()
 	if counted == nil || len(*counted) == 1 {
@@ -202,9 +199,9 @@ func (c *Client) crossCheck(ctx context.Context, guest Guest, node string) (doub
 		}
 		switch has, err := c.hasGuest(ctx, other, guest); {
 		case has:
-			return "node " + other + " has it, and the node that answers does not know: it seems to have no quorum", nil
+			return "node " + other + " has the guest, but the responding node is unaware of that and appears to have no quorum", nil
 		case apierrors.IsUnavailable(err):
-			return "node " + other + " may have it, and does not answer: " + err.Error(), nil
+			return "node " + other + " may have the guest, but is not responding: " + err.Error(), nil
 		case err != nil:
 			return "", err
 		}
@@ -212,8 +209,9 @@ func (c *Client) crossCheck(ctx context.Context, guest Guest, node string) (doub
 	return "", nil
 }
 
-// hasGuest asks a node whether it has a guest. The node that hands the call on checks the
-// rights first, and may not know of the guest's pool: a list is filtered by the other one.
+// hasGuest asks a node whether it has a guest. The proxying node checks privileges first, and may
+// not know about the guest's pool. In that case hasGuest uses the guest list, which the target node
+// filters.
 func (c *Client) hasGuest(ctx context.Context, node string, guest Guest) (bool, error) {
 	_, err := c.Guests(guest.GuestKind()).Pending(ctx, node, guest.VMID)
 	switch {
@@ -227,8 +225,8 @@ func (c *Client) hasGuest(ctx context.Context, node string, guest Guest) (bool, 
 	return listed, err
 }
 
-// heardNodes lists the nodes. One that has just booted has heard nothing of the others
-// yet: each endpoint is given the time for that once.
+// heardNodes lists the nodes. A node that has just booted has not heard from the others yet, so it
+// waits for that, once per endpoint.
 func (c *Client) heardNodes(ctx context.Context, on wire.Endpoint) (nodeStatuses, error) {
 	for begun := c.Clock.Now(); ; {
 		var listed []Node
@@ -254,10 +252,10 @@ func (c *Client) heardNodes(ctx context.Context, on wire.Endpoint) (nodeStatuses
 	}
 }
 
-// nodeStatuses are the statuses of the nodes by name, as one of them tells.
+// nodeStatuses maps node names to their statuses, as one node reports them.
 type nodeStatuses map[string]string
 
-// online counts the nodes that were heard of lately, and at least the one that tells.
+// online counts the nodes that have reported recently. The responding node always counts.
 func (n nodeStatuses) online() int {
 	count := 0
 	for _, status := range n {
@@ -270,7 +268,7 @@ func (n nodeStatuses) online() int {
 
 func (n nodeStatuses) mostOnline() bool { return 2*n.online() > len(n) }
 
-// addUnlisted adds the nodes that guests are on, where a node lists itself alone.
+// addUnlisted adds the nodes that guests are on, if a node lists only itself.
 func (n nodeStatuses) addUnlisted(resources []Resource) {
 	if len(n) != 1 {
 		return

@@ -19,11 +19,11 @@ import (
 // other nodes of the cluster.
 type ReplicationService struct{ c *Client }
 
-// ReplicationJob is a job; what Jobs reads lacks the state.
+// ReplicationJob is a replication job. [ReplicationService.Jobs] does not fill in its state.
 type ReplicationJob struct {
-	// ID is the guest's id with a number, such as "101-0".
+	// ID is the guest's VMID and a job number, such as "101-0".
 	ID string `json:"id"`
-	// Guest is the guest's id, which PVE takes out of the job's and sends as text.
+	// Guest is the guest's VMID, which PVE extracts from the job ID and sends as a string.
 	Guest  codec.Int `json:"guest"`
 	Source string    `json:"source"`
 	Target string    `json:"target"`
@@ -33,11 +33,11 @@ type ReplicationJob struct {
 	Rate     codec.Float `json:"rate"`
 	Comment  string      `json:"comment"`
 	Disabled codec.Bool  `json:"disable"`
-	// Removing is set on a job that its next run removes.
+	// Removing is set if the job's next run will remove it.
 	Removing string `json:"remove_job"`
 
-	// LastSync is when the last run that succeeded began, LastTry when the last
-	// one did, NextSync when the next one is due: Unix times, 0 for never.
+	// LastSync is the start of the last successful run, LastTry the start of the last run, and
+	// NextSync when the next one is due. They are Unix times, or 0 for never.
 	LastSync codec.Int `json:"last_sync"`
 	LastTry  codec.Int `json:"last_try"`
 	NextSync codec.Int `json:"next_sync"`
@@ -45,12 +45,11 @@ type ReplicationJob struct {
 	Duration  codec.Float `json:"duration"`
 	FailCount codec.Int   `json:"fail_count"`
 	Error     string      `json:"error"`
-	// PID is not 0 while the job runs.
+	// PID is nonzero while the job runs.
 	PID codec.Int `json:"pid"`
 }
 
-// Settings is what is configured of the job, as PVE writes it, by the names of its
-// parameters.
+// Settings returns the job's configuration in PVE's format, by parameter name.
 func (j ReplicationJob) Settings() map[string]string {
 	settings := map[string]string{"schedule": j.Schedule, "disable": codec.FormatBool(bool(j.Disabled))}
 	if j.Comment != "" {
@@ -62,10 +61,10 @@ func (j ReplicationJob) Settings() map[string]string {
 	return settings
 }
 
-// ReplicationsTo finds the jobs that copy a guest to some nodes, among all jobs. When a
-// guest moves to the target of one, PVE turns that job around, so that it copies back to
-// where the guest was. So of a guest that is on one of the nodes itself, the one job to
-// any other node is the one that was for it.
+// ReplicationsTo returns the jobs that replicate a guest to the given nodes, by target. When a
+// guest migrates to a job's target, PVE reverses that job so that it replicates back to the
+// previous node. So if the guest is on one of the targets, its single job to any other node is
+// returned for that target.
 func ReplicationsTo(jobs []ReplicationJob, guest Guest, targets []string) map[string]ReplicationJob {
 	found := map[string]ReplicationJob{}
 	var others []ReplicationJob
@@ -84,23 +83,21 @@ func ReplicationsTo(jobs []ReplicationJob, guest Guest, targets []string) map[st
 	return found
 }
 
-// defaultSchedule is that of a job that names none.
+// defaultSchedule applies to a job without a schedule.
 const defaultSchedule = "*/15"
 
-// Jobs lists the jobs' configuration, of the guests that the token may read
-// (VM.Audit), whichever node they run on.
+// Jobs lists the configured jobs of all guests that the token can read (VM.Audit), on any node.
 func (s *ReplicationService) Jobs(ctx context.Context) ([]ReplicationJob, error) {
 	return s.list(ctx, at("cluster", "replication"), nil)
 }
 
-// ReplicationJobs are the jobs' configuration, shared by all who read it within
-// the view's life.
+// ReplicationJobs is the cached form of [ReplicationService.Jobs].
 func (v *View) ReplicationJobs(ctx context.Context) ([]ReplicationJob, error) {
 	return shared(ctx, v, viewKey[[]ReplicationJob]{viewPlace{what: "replication"}}, v.c.Replication.Jobs)
 }
 
-// OnNode lists the jobs that run on a node, those of the guests that are there,
-// with their state. Guest 0 means all.
+// OnNode lists the jobs of the guests on a node, with their state. If guest is 0, it lists those of
+// all guests.
 func (s *ReplicationService) OnNode(ctx context.Context, node string, guest int) ([]ReplicationJob, error) {
 	query := url.Values{}
 	if guest != 0 {
@@ -120,8 +117,8 @@ func (s *ReplicationService) list(ctx context.Context, path wire.Route, query ur
 	return jobs, err
 }
 
-// Job reads one job with its state. A job of another guest, one that the token
-// may not read, and none at all are all the same: not found is false.
+// Job reads one job with its state. It returns false if the job does not exist or the token cannot
+// read it, which cannot be told apart.
 func (s *ReplicationService) Job(ctx context.Context, id string) (ReplicationJob, bool, error) {
 	jobs, err := s.Jobs(ctx)
 	if err != nil {
@@ -153,9 +150,9 @@ func (s *ReplicationService) withState(ctx context.Context, node string, job Rep
 	return ReplicationJob{}, false, nil
 }
 
-// Create makes a job that copies a guest to another node, under a number that none of its
-// jobs has. PVE takes one job for each target. It needs VM.Replicate on the guest, in PVE 8
-// Datastore.Allocate on /storage, as all changes of jobs do.
+// Create creates a job that replicates a guest to another node. number must not be used by another
+// of the guest's jobs, and PVE allows one job per target. Like all job changes, it needs
+// VM.Replicate on the guest (PVE 8: Datastore.Allocate on /storage).
 func (s *ReplicationService) Create(ctx context.Context, own *Owned, number int, target string, u ConfigUpdate) error {
 	params := url.Values{"target": {target}, "type": {"local"}}
 	for key, value := range u.Set {
@@ -164,7 +161,7 @@ func (s *ReplicationService) Create(ctx context.Context, own *Owned, number int,
 	return s.mutate(ctx, own, http.MethodPost, number, params)
 }
 
-// Change changes a job of a guest.
+// Change updates a guest's job.
 func (s *ReplicationService) Change(ctx context.Context, own *Owned, number int, u ConfigUpdate) error {
 	params, err := u.params()
 	if err != nil {
@@ -173,8 +170,8 @@ func (s *ReplicationService) Change(ctx context.Context, own *Owned, number int,
 	return s.mutate(ctx, own, http.MethodPut, number, params)
 }
 
-// Remove marks a job of a guest. Its next run, within a minute, removes the copies on the
-// target, and then the job.
+// Remove marks a guest's job for removal. Its next run, within a minute, deletes the replicas on
+// the target and then the job.
 func (s *ReplicationService) Remove(ctx context.Context, own *Owned, number int) error {
 	return s.mutate(ctx, own, http.MethodDelete, number, url.Values{})
 }
@@ -194,15 +191,15 @@ func (s *ReplicationService) mutate(ctx context.Context, own *Owned, method stri
 	return s.c.call(granted.guard(ctx, params), method, path, params, nil)
 }
 
-// Number is the job's among those of its guest.
+// Number returns the job's number among its guest's jobs.
 func (j ReplicationJob) Number() int {
 	_, text, _ := strings.Cut(j.ID, "-")
 	number, _ := strconv.Atoi(text)
 	return number
 }
 
-// Lag is how old the replica is at a time of the source node's clock; ok is false
-// for a job that never succeeded. It says nothing of the data's own age.
+// Lag returns the age of the replica at now, which is a time on the source node's clock. ok is
+// false if the job has never succeeded. The lag says nothing about the age of the data itself.
 func (j ReplicationJob) Lag(now time.Time) (lag time.Duration, ok bool) {
 	if j.LastSync == 0 {
 		return 0, false
@@ -210,9 +207,9 @@ func (j ReplicationJob) Lag(now time.Time) (lag time.Duration, ok bool) {
 	return max(0, now.Sub(time.Unix(int64(j.LastSync), 0))), true
 }
 
-// Problems says why a replica is not to be relied on: none means that it is
-// ready. A job that failed since its last success is not ready, whatever its lag.
-// maxLag 0 sets no bound.
+// Problems returns the reasons why a replica cannot be relied on, or none if it is ready. A job
+// that has failed since its last success is not ready, regardless of its lag. A maxLag of 0 means
+// no limit.
 func (j ReplicationJob) Problems(now time.Time, maxLag time.Duration) []string {
 	var problems []string
 	add := func(format string, a ...any) { problems = append(problems, fmt.Sprintf("job "+j.ID+" "+format, a...)) }
@@ -237,8 +234,8 @@ func (j ReplicationJob) Problems(now time.Time, maxLag time.Duration) []string {
 	return problems
 }
 
-// Now is the clock of the node that jobs run on, which their times are of. Where
-// the token may not read it (Sys.Audit on the node), it is this machine's.
+// Now returns the time on the node that runs the jobs, which their timestamps refer to. Without
+// Sys.Audit on the node, it falls back to the local clock.
 func (s *ReplicationService) Now(ctx context.Context, node string) (time.Time, error) {
 	now, err := s.c.Nodes.Time(ctx, node)
 	if apierrors.IsPermission(err) {

@@ -19,7 +19,7 @@ import (
 // StorageService reads storages.
 type StorageService struct {
 	c *Client
-	// loading are the files that are being loaded, as [File].
+	// loading contains each [File] that is being downloaded or uploaded.
 	loading sync.Map
 }
 
@@ -28,7 +28,7 @@ type NodeStorage struct {
 	Storage string `json:"storage"`
 	// Type is the plugin: "dir", "lvmthin", "nfs" …
 	Type string `json:"type"`
-	// Content is what it may hold ("images", "rootdir", "iso" …).
+	// Content lists the allowed content types, such as "images", "rootdir" and "iso".
 	Content NameList   `json:"content"`
 	Enabled codec.Bool `json:"enabled"`
 	Active  codec.Bool `json:"active"`
@@ -40,11 +40,10 @@ type NodeStorage struct {
 	Formats codec.DiskFormats `json:"format"`
 }
 
-// ZFS is the type of the one kind of storage whose volumes PVE replicates.
+// ZFS is the only storage type whose volumes PVE replicates.
 const ZFS = "zfspool"
 
-// NameList is a list of names, sorted, such as kinds of content; PVE sends it in
-// an order that changes from call to call.
+// NameList is a sorted list of names, such as content types. PVE's order changes from call to call.
 type NameList []string
 
 // UnmarshalText reads PVE's comma-separated list.
@@ -54,40 +53,40 @@ func (l *NameList) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Allows reports whether the storage may hold a kind of content.
+// Allows reports whether the storage accepts a content type.
 func (s NodeStorage) Allows(content string) bool { return slices.Contains(s.Content, content) }
 
-// StorageConfig is a storage as the cluster's configuration has it.
+// StorageConfig is a storage's entry in the cluster configuration.
 type StorageConfig struct {
 	Storage  string     `json:"storage"`
 	Disabled codec.Bool `json:"disable"`
-	// Nodes are those that the storage is limited to; none means all.
+	// Nodes are the nodes that the storage is restricted to. Empty means all.
 	Nodes NameList `json:"nodes"`
-	// Path is the folder of one that has files.
+	// Path is the directory of a file-based storage.
 	Path string `json:"path"`
 }
 
 // Volume is a volume of a storage. Sizes are in bytes.
 type Volume struct {
-	// VolID is the volume's id, "storage:name".
+	// VolID is the volume ID, "storage:name".
 	VolID   string    `json:"volid"`
 	Content string    `json:"content"`
 	Format  string    `json:"format"`
 	Size    codec.Int `json:"size"`
-	// Used is what it takes on the storage, 0 when that is not known.
+	// Used is the space used on the storage, or 0 if unknown.
 	Used codec.Int `json:"used"`
-	// VMID is the guest that owns it, 0 for none.
+	// VMID is the guest that owns the volume, or 0 if there is none.
 	VMID codec.Int `json:"vmid"`
-	// CTime is the creation time, seconds since 1970.
+	// CTime is the creation time in Unix seconds.
 	CTime     codec.Int  `json:"ctime"`
 	Notes     string     `json:"notes"`
 	Protected codec.Bool `json:"protected"`
 }
 
-// Written is when the volume was written.
+// Written returns when the volume was written, in RFC 3339 format.
 func (v Volume) Written() string { return time.Unix(int64(v.CTime), 0).UTC().Format(time.RFC3339) }
 
-// Same reports whether a volume has the size and the time of another one.
+// Same reports whether two volumes have the same size and timestamp.
 func (v Volume) Same(other Volume) bool { return v.Size == other.Size && v.CTime == other.CTime }
 
 // List lists the storages of a node that the token may see.
@@ -97,8 +96,8 @@ func (s *StorageService) List(ctx context.Context, node string) ([]NodeStorage, 
 	return storages, err
 }
 
-// Configs lists the storages that the token may see, whatever node they are on.
-// A node's own list does not tell a disabled storage from one of other nodes.
+// Configs lists the storages that the token can see, on all nodes. A node's own list does not
+// distinguish a disabled storage from one that is restricted to other nodes.
 func (s *StorageService) Configs(ctx context.Context) ([]StorageConfig, error) {
 	var configs []StorageConfig
 	err := s.c.get(ctx, at("storage"), nil, &configs)
@@ -112,10 +111,9 @@ func (s *StorageService) Status(ctx context.Context, node, storage string) (Node
 	return status, err
 }
 
-// Content lists the volumes of a storage, of one kind of content or, with "",
-// of all. It needs Datastore.Audit or Datastore.AllocateSpace; volumes of
-// guests that the token may not read are left out. That the storage does not exist
-// is believed only of a node with quorum.
+// Content lists a storage's volumes of one content type, or all of them if content is "". It needs
+// Datastore.Audit or Datastore.AllocateSpace, and omits volumes of guests that the token cannot
+// read. A missing storage is confirmed on a quorate node.
 func (s *StorageService) Content(ctx context.Context, node, storage, content string) ([]Volume, error) {
 	query := url.Values{}
 	setGiven(query, "content", content)
@@ -128,13 +126,12 @@ func (s *StorageService) Content(ctx context.Context, node, storage, content str
 	return volumes, err
 }
 
-// Volume finds a volume in the content list of its storage, as the node sees
-// it.
+// Volume looks up a volume in its storage's content list on a node.
 func (s *StorageService) Volume(ctx context.Context, node, volid string) (Volume, bool, error) {
 	return findVolume(ctx, node, volid, s.Content)
 }
 
-// findVolume looks a volume up in a list that it has read.
+// findVolume looks up a volume in the result of list.
 func findVolume(
 	ctx context.Context, node, volid string, list func(ctx context.Context, node, storage, content string) ([]Volume, error),
 ) (Volume, bool, error) {
@@ -157,7 +154,7 @@ func findVolume(
 	return volumes[i], true, nil
 }
 
-// KindOf is the kind of the guest that a backup is of, "" where its name does not tell:
+// KindOf returns the kind of guest in a backup, or "" if the name does not show it. Names look like
 // backup/vzdump-lxc-110-….tar.zst, or backup/ct/110/… on a Proxmox Backup Server.
 func KindOf(backup string) guestconfig.Kind {
 	_, name, _ := strings.Cut(backup, ":")
@@ -171,10 +168,10 @@ func KindOf(backup string) guestconfig.Kind {
 	return ""
 }
 
-// backupOwner finds the id of the guest that a backup is of in its name.
+// backupOwner matches the VMID in a backup's name.
 var backupOwner = regexp.MustCompile(`:backup/(?:vzdump-(?:qemu|lxc)-|vm/|ct/)(\d+)[-/]`)
 
-// OwnerOf is the id of the guest that a backup is of, "" where its name does not tell.
+// OwnerOf returns the VMID of the guest in a backup, or "" if the name does not show it.
 func OwnerOf(backup string) string {
 	found := backupOwner.FindStringSubmatch(backup)
 	if found == nil {
@@ -183,9 +180,9 @@ func OwnerOf(backup string) string {
 	return found[1]
 }
 
-// BackupConfig reads the configuration of the guest that is in a backup, without the disks of
-// a VM that are not. It needs VM.Backup
-// on that guest's id, and Datastore.AllocateSpace on the storage, as restoring it does.
+// BackupConfig reads the guest configuration in a backup, omitting VM disks that were excluded from
+// it. Like a restore, it needs VM.Backup on that guest's VMID and Datastore.AllocateSpace on the
+// storage.
 func (s *StorageService) BackupConfig(ctx context.Context, node, volid string) (*guestconfig.Config, error) {
 	var file string
 	if err := s.c.get(ctx, at("nodes", node, "vzdump", "extractconfig"), url.Values{"volume": {volid}}, &file); err != nil {
@@ -195,7 +192,7 @@ func (s *StorageService) BackupConfig(ctx context.Context, node, volid string) (
 	var notes []string
 	for line := range strings.Lines(file) {
 		line = strings.TrimRight(line, "\n")
-		// VMs' have lines besides that say which data belongs to which drive.
+		// A VM's backup has extra comment lines that map data to drives.
 		if note, isNote := strings.CutPrefix(line, "#"); isNote && !strings.HasPrefix(note, "qmdump#") {
 			if text, err := url.PathUnescape(note); err == nil {
 				note = text
@@ -217,50 +214,49 @@ func (s *StorageService) BackupConfig(ctx context.Context, node, volid string) (
 	return config, nil
 }
 
-// Delete removes an ISO image whose name nobody else uses, and waits until it is gone. It
-// returns nil where it is gone already. It needs Datastore.Allocate on the storage.
+// Delete removes an ISO image whose name is unique to its creator, and waits until it is gone. A
+// missing image is not an error. It needs Datastore.Allocate on the storage.
 func (s *StorageService) Delete(ctx context.Context, node, volid string) error {
 	storage, name, err := codec.SplitVolID(volid)
 	if err != nil {
 		return err
 	}
 	if !strings.HasPrefix(name, "iso/") {
-		return fmt.Errorf("%s is no ISO image: only these are deleted by name", volid)
+		return fmt.Errorf("%s is not an ISO image: only ISO images can be deleted by name", volid)
 	}
 	defer s.c.View.dropFiles(storage, 0)
-	// Deleting what is gone succeeds, so that a lost answer is resolved by asking again: the
-	// name is never given to another file.
+	// Deleting a missing file succeeds, and the name is never reused, so it is safe to resend the
+	// request after a lost response.
 	return s.c.Retry(ctx, func() (again bool, err error) {
 		err = s.remove(ctx, node, storage, volid)
 		return ctx.Err() == nil && apierrors.CanRetryChange(err), err
 	})
 }
 
-// OtherFileError says that a file was left alone, since it is not the one that was meant.
+// OtherFileError reports that a file was left alone because it is not the expected one.
 type OtherFileError struct{ Meant, Found Volume }
 
 func (e *OtherFileError) Error() string {
-	return fmt.Sprintf("%s is not the file that it was: it had %d bytes, written at %s, and has %d, written at %s",
+	return fmt.Sprintf("%s has been replaced or modified: expected %d bytes, written at %s, but found %d bytes, written at %s",
 		e.Meant.VolID, int64(e.Meant.Size), e.Meant.Written(), int64(e.Found.Size), e.Found.Written())
 }
 
-// DeleteFile removes an ISO image, a container template or a disk image for import, as
-// long as it has the size and the time that it had. Otherwise it is left alone, and the
-// error is an [*OtherFileError]. It returns nil where it is gone already, and needs
-// Datastore.Allocate on the storage, and Datastore.Audit.
+// DeleteFile removes an ISO image, container template or import image if its size and timestamp are
+// unchanged. Otherwise it returns an [*OtherFileError]. A missing file is not an error. It needs
+// Datastore.Allocate and Datastore.Audit on the storage.
 func (s *StorageService) DeleteFile(ctx context.Context, node string, file Volume) error {
 	storage, name, err := codec.SplitVolID(file.VolID)
 	if err != nil {
 		return err
 	}
 	if content, _, _ := strings.Cut(name, "/"); !slices.Contains([]string{"iso", "vztmpl", "import"}, content) {
-		return fmt.Errorf("%s is neither an ISO image, a container template nor an image for import", file.VolID)
+		return fmt.Errorf("%s is not an ISO image, a container template or an import image", file.VolID)
 	}
 	defer s.c.View.dropFiles(storage, 0)
 	return s.c.Retry(ctx, func() (again bool, err error) {
 		found, there, err := s.Volume(ctx, node, file.VolID)
 		switch {
-		case apierrors.IsNotFound(err): // Its storage is gone.
+		case apierrors.IsNotFound(err): // The storage no longer exists.
 			return false, nil
 		case err != nil || !there:
 			return false, err
@@ -281,8 +277,7 @@ func (s *StorageService) remove(ctx context.Context, node, storage, volid string
 	return err
 }
 
-// Files lists the files of a storage of one kind of content, such as "iso", as a node
-// sees them.
+// Files lists a storage's files of one content type, such as "iso", as a node sees them.
 func (v *View) Files(ctx context.Context, node, storage, content string) ([]Volume, error) {
 	key := viewKey[[]Volume]{viewPlace{what: "files", node: node, id: storage + ":" + content}}
 	return shared(ctx, v, key, func(ctx context.Context) ([]Volume, error) {
@@ -290,8 +285,8 @@ func (v *View) Files(ctx context.Context, node, storage, content string) ([]Volu
 	})
 }
 
-// IsShared reports whether all nodes see the same files on a storage. One that is not
-// listed has none.
+// IsShared reports whether all nodes see the same files on a storage. It returns false for an
+// unlisted storage.
 func (v *View) IsShared(ctx context.Context, node, storage string) (bool, error) {
 	storages, err := v.Storages(ctx, node)
 	if err != nil {
@@ -301,7 +296,7 @@ func (v *View) IsShared(ctx context.Context, node, storage string) (bool, error)
 	return i >= 0 && bool(storages[i].Shared), nil
 }
 
-// File is [StorageService.Volume] out of a list that all readers share.
+// File is the cached form of [StorageService.Volume].
 func (v *View) File(ctx context.Context, node, volid string) (Volume, bool, error) {
 	return findVolume(ctx, node, volid, v.Files)
 }
@@ -316,8 +311,8 @@ func (v *View) Snippets(ctx context.Context, node, storage string) ([]Volume, er
 	return v.Files(ctx, node, storage, "snippets")
 }
 
-// Importable finds a volume that a disk may be a copy of, as the node sees it, with the size
-// that the disk will have. A [PlannedFile] counts as there; its size may be 0 for unknown.
+// Importable looks up a volume that a disk can be imported from, as the node sees it, with the size
+// that the disk will have. A [PlannedFile] is treated as existing; its size is 0 if unknown.
 func (v *View) Importable(ctx context.Context, node, volid string) (Volume, bool, error) {
 	if file, planned := v.PlannedFile(node, volid); planned {
 		return Volume{VolID: volid, Content: "import", Size: codec.Int(file.DiskSize)}, true, nil
@@ -326,13 +321,13 @@ func (v *View) Importable(ctx context.Context, node, volid string) (Volume, bool
 	if err != nil || !exists || volume.Content != "import" {
 		return volume, exists, err
 	}
-	// The list has the size of the file.
+	// The list has the file's size, not the disk's.
 	key := viewKey[codec.Int]{viewPlace{what: "files", node: node, id: volid}}
 	volume.Size, err = shared(ctx, v, key, func(ctx context.Context) (codec.Int, error) { return v.c.Storage.virtualSize(ctx, node, volid) })
 	return volume, true, err
 }
 
-// virtualSize is the size of the disk that is in a volume, in bytes.
+// virtualSize returns the size in bytes of the disk in a volume.
 func (s *StorageService) virtualSize(ctx context.Context, node, volid string) (codec.Int, error) {
 	storage, _, err := codec.SplitVolID(volid)
 	if err != nil {
@@ -343,8 +338,8 @@ func (s *StorageService) virtualSize(ctx context.Context, node, volid string) (c
 	return volume.Size, err
 }
 
-// dropFiles forgets what was read that long ago of the files of a storage, which may be
-// shared by all nodes.
+// dropFiles invalidates a storage's cached file lists that are at least age old. It does so for all
+// nodes, because the storage may be shared.
 func (v *View) dropFiles(storage string, age time.Duration) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

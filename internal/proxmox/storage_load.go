@@ -20,7 +20,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
-// File is a file of a storage that guests are made from, or that is in their drives.
+// File is a file on a storage that guests are created from or have in their drives.
 type File struct {
 	Node, Storage string
 	// Content is "iso", "vztmpl" or "import".
@@ -28,26 +28,27 @@ type File struct {
 	Name    string
 }
 
-// VolID is the id of the file's volume.
+// VolID returns the file's volume ID.
 func (f File) VolID() string { return f.Storage + ":" + f.Content + "/" + f.Name }
 
 // Source is where a file comes from: [Download], [Appliance] or [LocalFile].
 type Source interface {
-	// begin has PVE make the file, which is a task.
+	// begin starts the PVE task that creates the file.
 	begin(ctx context.Context, s *StorageService, to File) (codec.UPID, error)
-	// task is the type of that task, and the node that it runs on.
+	// task returns the type of that task and the node that it runs on.
 	task(to File) (kind, node string)
 }
 
-// Download is a file that the node loads from a server.
+// Download is a file that the node downloads from a URL.
 type Download struct {
 	URL string
-	// Algorithm ("sha512" …) and Checksum, in hex, are those of what is loaded; both
-	// empty where nobody knows them.
+	// Algorithm (such as "sha512") and Checksum, in hex, describe the downloaded data. Both are
+	// empty if the checksum is unknown.
 	Algorithm, Checksum string
-	// Compression is what an ISO image is unpacked from: "gz", "lzo", "zst" or "bz2".
+	// Compression is the format that an ISO image is decompressed from: "gz", "lzo", "zst" or
+	// "bz2".
 	Compression string
-	// Insecure takes any certificate of the server's.
+	// Insecure skips verifying the server's certificate.
 	Insecure bool
 }
 
@@ -66,8 +67,8 @@ func (d Download) begin(ctx context.Context, s *StorageService, to File) (codec.
 	return s.c.startTask(ctx, http.MethodPost, at("nodes", to.Node, "storage", to.Storage, "download-url"), params)
 }
 
-// Appliance is a container template of PVE's own list, which the node loads. The file
-// has its name.
+// Appliance is a container template that the node downloads from PVE's appliance index. The file's
+// name selects the template.
 type Appliance struct{}
 
 func (Appliance) task(to File) (kind, node string) { return "download", to.Node }
@@ -81,14 +82,14 @@ type LocalFile struct {
 	// Size is in bytes, SHA256 in hex.
 	Size   int64
 	SHA256 string
-	// Open reads the file from its beginning, anew at each call.
+	// Open returns a new reader at the start of the file.
 	Open func() io.Reader
 }
 
 func (f LocalFile) task(File) (kind, node string) { return "imgcopy", endpointNode }
 
-// begin looks once more whether the name is free when all but the end of the file is
-// sent: PVE overwrites what has it.
+// begin checks again that the name is free just before it sends the end of the file, because PVE
+// overwrites an existing file.
 func (f LocalFile) begin(ctx context.Context, s *StorageService, to File) (codec.UPID, error) {
 	var taken error
 	isWhole := false
@@ -110,20 +111,20 @@ func (f LocalFile) begin(ctx context.Context, s *StorageService, to File) (codec
 	}
 }
 
-// FileExistsError says that a file was not loaded, since there is one of its name.
+// FileExistsError reports that a file was not transferred because its name is taken.
 type FileExistsError struct {
 	File File
-	// Found is the one that is there, as far as the storage has listed it.
+	// Found is the existing file, if the storage listed it.
 	Found Volume
 }
 
 func (e *FileExistsError) Error() string {
-	return fmt.Sprintf("%s exists already on node %s", e.File.VolID(), e.File.Node)
+	return fmt.Sprintf("%s already exists on node %s", e.File.VolID(), e.File.Node)
 }
 
-// StoppedError says that a file was given up half-way, since nobody waits for it any more.
+// StoppedError reports that a transfer was aborted because its context ended.
 type StoppedError struct {
-	// UPID is the task that was stopped; an upload had none yet.
+	// UPID is the task that was stopped, or zero for an upload that had no task yet.
 	UPID codec.UPID
 	// Err is the context's error.
 	Err error
@@ -138,19 +139,18 @@ func (e *StoppedError) Error() string {
 
 func (e *StoppedError) Unwrap() error { return e.Err }
 
-// Load brings a new file to a storage and waits until it is in its place. One of the
-// same name is left as it is: the error is a [*FileExistsError] then. It needs
-// Datastore.AllocateTemplate, and Datastore.Audit to look.
+// Load downloads or uploads a new file to a storage and waits until it is in place. If the name is
+// taken, it leaves that file alone and returns a [*FileExistsError]. It needs
+// Datastore.AllocateTemplate, and Datastore.Audit to list files.
 //
-// When the context ends first the task is stopped, and PVE removes what it has of the
-// file: the error is a [*StoppedError]. The progress may be nil.
+// If the context ends first, Load stops the task and returns a [*StoppedError], and PVE removes the
+// partial file. progress may be nil.
 //
-// It returns the task that has made the file, by which [StorageService.IsMadeBy] tells it
-// from others.
+// Load returns the task that created the file, which [StorageService.IsMadeBy] uses to identify it.
 func (s *StorageService) Load(ctx context.Context, to File, from Source, progress func(line string)) (codec.UPID, error) {
 	only := to
 	if shared, err := s.c.View.IsShared(ctx, to.Node, to.Storage); err == nil && shared {
-		only.Node = "" // One file is there for all.
+		only.Node = "" // All nodes share the file.
 	}
 	if _, twice := s.loading.LoadOrStore(only, true); twice {
 		return codec.UPID{}, fmt.Errorf("another resource of this run also downloads or uploads %s", to.VolID())
@@ -165,7 +165,7 @@ func (s *StorageService) Load(ctx context.Context, to File, from Source, progres
 		return codec.UPID{}, err
 	}
 	if _, isUpload := from.(LocalFile); isUpload {
-		before = nil // Its tasks are others.
+		before = nil // Uploads have a different task type.
 	}
 	by, found, err := s.load(ctx, to, from, before, progress)
 	if !found {
@@ -177,13 +177,13 @@ func (s *StorageService) Load(ctx context.Context, to File, from Source, progres
 	return codec.UPID{}, &FileExistsError{File: to}
 }
 
-// lateLook is how old a look at the files may be right before a load: that of a plan which
-// is just being applied need not be made again. What comes later PVE refuses to replace.
+// lateLook is the maximum age of the cached file list before a transfer, so that the list from the
+// plan being applied can be reused. PVE refuses to overwrite a file that appears later.
 const lateLook = 5 * time.Second
 
-// awaitOthers waits for the end of downloads that would put their file in the place of the
-// new one. Nothing tells one that a killed run has left from one that somebody waits for,
-// so that none is stopped. It returns all downloads of the node that have begun by then.
+// awaitOthers waits for running downloads that write to the same file. It stops none of them,
+// because a download left by a killed run looks the same as one that is still wanted. It returns
+// all downloads that have started on the node so far.
 func (s *StorageService) awaitOthers(ctx context.Context, to File, progress func(line string)) ([]Task, error) {
 	tasks, err := s.c.Tasks.List(ctx, to.Node, TaskFilter{TypeFilter: "download"})
 	if err != nil {
@@ -206,11 +206,11 @@ func (s *StorageService) awaitOthers(ctx context.Context, to File, progress func
 	return tasks, nil
 }
 
-// textTarget is where a task's log says what it writes: a download in its first line, an
-// upload once it has compared the checksum.
+// textTarget matches the target path in a task's log. A download logs it in the first line, and an
+// upload after verifying the checksum.
 var textTarget = regexp.MustCompile(`^(?:downloading .* to|target file:) (/\S+)$`)
 
-// writes reports whether a task writes the file. It is not known before the log tells.
+// writes reports whether a task writes the file. known is false until the log shows the target.
 func (s *StorageService) writes(ctx context.Context, upid codec.UPID, to File) (writes, known bool, err error) {
 	lines, _, err := s.c.Tasks.Log(ctx, upid, 0, logTail)
 	if err != nil {
@@ -233,13 +233,12 @@ func (s *StorageService) writes(ctx context.Context, upid codec.UPID, to File) (
 	return false, false, nil
 }
 
-// textSize is where the last lines of a task's log say how large its file is. That of an
-// image which is unpacked then is not told.
+// textSize matches the file size in the last lines of a task's log. The size of a decompressed
+// image is not logged.
 var textSize = regexp.MustCompile(`(?: saved \[|^file size is: |^decompressing )(\d*)`)
 
-// IsMadeBy reports whether a file is the one that a task has made, which
-// [StorageService.Load] has returned: it was written last while that was at work, and is
-// as large as its log says.
+// IsMadeBy reports whether a file was created by a task that [StorageService.Load] returned: it was
+// last written while the task ran, and has the size in the task's log.
 func (s *StorageService) IsMadeBy(ctx context.Context, by codec.UPID, file File, found Volume) (bool, error) {
 	tasks, err := s.c.Tasks.List(ctx, by.Node, TaskFilter{TypeFilter: by.Type, Since: by.Start, Limit: 1000})
 	if err != nil {
@@ -263,21 +262,21 @@ func (s *StorageService) IsMadeBy(ctx context.Context, by codec.UPID, file File,
 	return writes, err
 }
 
-// Verify has PVE compare a file that is there with its source, a [Download] with a
-// checksum or an [Appliance]. Another one is an error of [IsFileTaken].
+// Verify has PVE compare an existing file with its source, which is a [Download] with a checksum or
+// an [Appliance]. On a mismatch the error satisfies [IsFileTaken].
 //
-// PVE does so when it is to load a file that it has.
+// It works by requesting the download again, which makes PVE verify the existing file.
 func (s *StorageService) Verify(ctx context.Context, file File, source Source) error {
 	if _, there, err := s.Volume(ctx, file.Node, file.VolID()); err != nil || !there {
-		return cmp.Or(err, fmt.Errorf("%s is gone", file.VolID()))
+		return cmp.Or(err, fmt.Errorf("%s no longer exists", file.VolID()))
 	}
 	_, _, err := s.load(ctx, file, source, nil, nil)
 	return err
 }
 
-// load makes a file, or finds that it was there. It begins anew where an answer was lost
-// and nothing has come of the call: PVE overwrites no file then. Tasks from before are
-// looked up where they are nil.
+// load creates a file, or finds that it already exists. It starts over if a response was lost and
+// the call had no effect; PVE overwrites no file in that case. If before is nil, the existing tasks
+// are listed first.
 func (s *StorageService) load(ctx context.Context, to File, from Source, before []Task, progress func(line string)) (by codec.UPID, found bool, err error) {
 	defer s.c.View.dropFiles(to.Storage, 0)
 	attempts := 0
@@ -301,15 +300,15 @@ func (s *StorageService) load(ctx context.Context, to File, from Source, before 
 	return by, found, err
 }
 
-// After a lost answer PVE is looked at so often, with pauses: it lists a task some
-// milliseconds after it has begun it.
+// After a lost response, the task list is read lostLooks times, lookPause apart. PVE lists a task a
+// few milliseconds after starting it.
 const (
 	lostLooks = 3
 	lookPause = time.Second / 2
 )
 
-// begin starts the task. After a lost answer it looks for the task, which may have ended
-// meanwhile. A file that is there proves nothing: it may be somebody else's.
+// begin starts the task. After a lost response it searches for the task, which may have ended by
+// then. The file's existence proves nothing, because someone else may have created it.
 func (s *StorageService) begin(ctx context.Context, to File, from Source, before []Task) (codec.UPID, error) {
 	kind, node := from.task(to)
 	if before == nil {
@@ -346,19 +345,19 @@ func (s *StorageService) begin(ctx context.Context, to File, from Source, before
 	return codec.UPID{}, err
 }
 
-// isOurs reports whether a task that has begun since the call is the one that it began.
+// isOurs reports whether a task that started after our call was started by it.
 func (s *StorageService) isOurs(ctx context.Context, upid codec.UPID, to File) (bool, error) {
 	if upid.User != s.c.options.TokenID+s.c.options.Username || upid.ID != "" && upid.ID != to.Name {
 		return false, nil
 	}
-	if upid.ID == "" { // That of an upload, whose log names the file late.
+	if upid.ID == "" { // This is an upload, whose log names the file late.
 		_, _ = s.c.Tasks.Wait(ctx, upid, WaitOptions{})
 	}
 	writes, _, err := s.writes(ctx, upid, to)
 	return writes, err
 }
 
-// follow waits for the end of a task that makes a file, and tells whether that was there.
+// follow waits for a task that creates a file, and reports whether the file already existed.
 func (s *StorageService) follow(ctx context.Context, upid codec.UPID, progress func(line string)) (found bool, err error) {
 	_, err = s.c.Tasks.Wait(ctx, upid, WaitOptions{Progress: progress})
 	var wait *apierrors.InterruptedError
@@ -368,17 +367,15 @@ func (s *StorageService) follow(ctx context.Context, upid codec.UPID, progress f
 	if err != nil || upid.Type != "download" {
 		return apierrors.IsFileTaken(err), err
 	}
-	// A task that finds the very file that it was to load ends well, too.
+	// The task also succeeds if the same file already exists.
 	lines, _, err := s.c.Tasks.Log(ctx, upid, 0, logTail)
 	return slices.ContainsFunc(lines, func(line string) bool { return strings.Contains(line, "got correct file already") }), err
 }
 
-// stopTimeout bounds the end of a task that nobody waits for any more. PVE gives it five
-// seconds.
+// stopTimeout is how long to wait for an abandoned task to stop. PVE gives it five seconds.
 const stopTimeout = 20 * time.Second
 
-// stop ends a task, after the context has ended. It returns nil if the task had done its
-// work.
+// stop stops a task after the context has ended. It returns nil if the task had already succeeded.
 func (s *StorageService) stop(ctx context.Context, wait *apierrors.InterruptedError) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
 	defer cancel()
@@ -397,7 +394,7 @@ func (s *StorageService) stop(ctx context.Context, wait *apierrors.InterruptedEr
 	}
 }
 
-// checkFree fails with a [*FileExistsError] where there is a file of that name.
+// checkFree returns a [*FileExistsError] if the name is taken.
 func checkFree(ctx context.Context, to File, look func(ctx context.Context, node, volid string) (Volume, bool, error)) error {
 	found, there, err := look(ctx, to.Node, to.VolID())
 	if there {
