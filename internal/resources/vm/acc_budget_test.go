@@ -14,7 +14,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// fast makes the lab's tasks so short that what is left is the provider's own.
+// fast makes the lab's tasks so short that only the provider's own time remains.
 const fast = 1000
 
 // counted runs a command and returns the requests it caused.
@@ -68,7 +68,8 @@ func TestAccVM_callBudget(t *testing.T) {
 	onlyTemplatesLeft(t, target)
 }
 
-// hundred is that number of VMs, a hundred on the lab, spread over the nodes.
+// hundred returns a configuration with the given number of VMs (100 on the lab), spread over the
+// nodes.
 func hundred(t *testing.T, target *acctest.Target, number int) string {
 	t.Helper()
 	return target.Provider() + fmt.Sprintf(`
@@ -83,11 +84,11 @@ resource "proxmox_vm" "many" {
 `, number, target.Template, list(target.Nodes(t)))
 }
 
-// list writes texts as a list.
+// list formats strings as an HCL list.
 func list(texts []string) string { return `["` + strings.Join(texts, `", "`) + `"]` }
 
-// TestAccVM_refreshBudget refreshes a hundred VMs on three nodes: one call for
-// each, one list of the cluster, one of each node, and one to sign in.
+// TestAccVM_refreshBudget refreshes 100 VMs on three nodes. It allows one call per VM, one cluster
+// list, one list per node, and one login.
 func TestAccVM_refreshBudget(t *testing.T) {
 	acctest.Long(t, "makes a hundred VMs")
 	target := acctest.New(t, pvelab.Options{Speed: fast})
@@ -98,14 +99,15 @@ func TestAccVM_refreshBudget(t *testing.T) {
 
 	begun := time.Now()
 	count := counted(t, target, workspace, "plan", "-detailed-exitcode")
-	// On a busy machine it takes longer than a connection is kept idle: three more each time.
+	// On a busy machine the refresh outlasts the idle timeout of connections, and each expiry opens
+	// three more.
 	late := int(time.Since(begun) / (4 * time.Second))
 	within(t, fmt.Sprintf("refresh of %d VMs", number), count.Total, number+5, count)
 	t.Logf("%d connections, %d bytes", count.Connections, count.Bytes)
 	if most := 16 + 3*late; count.Connections > most {
 		t.Errorf("the refresh opened %d connections, more than %d", count.Connections, most)
 	}
-	// A thousand have to stay below 10 MB.
+	// A thousand VMs must stay below 10 MB.
 	if bytes := count.Bytes; target.Lab != nil && bytes > int64(number)*10_000 {
 		t.Errorf("the refresh took %d bytes on the wire, more than 10 kB a VM", bytes)
 	}
@@ -114,8 +116,8 @@ func TestAccVM_refreshBudget(t *testing.T) {
 	onlyTemplatesLeft(t, target)
 }
 
-// TestAccVM_twenty makes twenty VMs in one apply: no collision, and ids upward
-// without a gap that somebody else's VM did not make.
+// TestAccVM_twenty creates twenty VMs in one apply. Their VMIDs do not collide, and ascend with no
+// gap except for an unmanaged VM.
 func TestAccVM_twenty(t *testing.T) {
 	acctest.Long(t, "makes twenty VMs")
 	target := acctest.New(t)

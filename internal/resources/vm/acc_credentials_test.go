@@ -14,7 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/proxy"
 )
 
-// twenty is an apply of twenty VMs, with a provider block of its own.
+// twenty is an apply of twenty VMs with its own provider block.
 type twenty struct {
 	target    *acctest.Target
 	workspace *cli.Workspace
@@ -23,8 +23,8 @@ type twenty struct {
 	process   *cli.Process
 }
 
-// startTwenty begins an apply and stops one of its clones in the middle, so that
-// something can be done while others go on.
+// startTwenty starts an apply and holds one of its clones midway, so that the test can act while
+// the others continue.
 func startTwenty(t *testing.T, target *acctest.Target, connection string) *twenty {
 	t.Helper()
 	a := &twenty{target: target, workspace: target.Workspace(t), number: target.UpTo(20)}
@@ -58,7 +58,7 @@ resource "proxmox_vm" "many" {
 	return a
 }
 
-// succeeds lets the apply go on, and wants twenty VMs and nothing left to do.
+// succeeds releases the apply, and expects twenty VMs and an empty plan.
 func (a *twenty) succeeds(t *testing.T) {
 	t.Helper()
 	ctx := context.Background()
@@ -96,14 +96,13 @@ func TestAccVM_ticketExpires(t *testing.T) {
 	before := signedIn()
 	acctest.Must(t, target.Lab.Faults().ExpireTickets())
 	a.succeeds(t)
-	// One process applies, another one plans afterwards.
+	// One process applies, and another plans afterwards.
 	if again := signedIn() - before; again != 2 {
 		t.Errorf("signed in %d times for one expiry and one more plan", again)
 	}
 }
 
-// TestAccVM_tokenRotated gives the token another secret in the middle of an
-// apply, and then takes it away.
+// TestAccVM_tokenRotated rotates the token's secret during an apply, and then revokes the token.
 func TestAccVM_tokenRotated(t *testing.T) {
 	acctest.Long(t, "makes twenty VMs")
 	target := acctest.New(t)
@@ -123,7 +122,7 @@ func TestAccVM_tokenRotated(t *testing.T) {
 
 	issue()
 	a := startTwenty(t, target, connection)
-	// Lest a call come while there is no token at all.
+	// Pause, so that no call arrives while there is no token.
 	target.Proxy.Paused(func() {
 		revoke()
 		issue()
@@ -143,8 +142,7 @@ func TestAccVM_tokenRotated(t *testing.T) {
 	acctest.MustRun(t, b.workspace, "apply", "-auto-approve")
 }
 
-// TestAccVM_endpointFails takes the node away that answers, in the middle of an
-// apply on another one.
+// TestAccVM_endpointFails makes the API endpoint unreachable during an apply on another node.
 func TestAccVM_endpointFails(t *testing.T) {
 	acctest.Long(t, "makes twenty VMs")
 	target := acctest.New(t)

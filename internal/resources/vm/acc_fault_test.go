@@ -19,7 +19,7 @@ const (
 	configPath     = "/nodes/[^/]+/qemu/[0-9]+/config"
 )
 
-// survived are faults that a user never notices: one apply, one VM.
+// survived lists faults that a user never notices: one apply creates one VM.
 var survived = map[string]proxy.Fault{
 	"answer to the clone lost before PVE took it":        {Method: http.MethodPost, Path: clonePath, Drop: pvelab.DropBefore},
 	"answer to the clone lost after PVE took it":         {Method: http.MethodPost, Path: clonePath, Drop: pvelab.DropAfter},
@@ -48,7 +48,7 @@ func TestAccVM_faultsSurvived(t *testing.T) {
 	}
 }
 
-// TestAccVM_failedTasksSurvived: a task that could not take a lock is begun again.
+// TestAccVM_failedTasksSurvived checks that a task that could not acquire a lock is retried.
 func TestAccVM_failedTasksSurvived(t *testing.T) {
 	t.Parallel()
 	acctest.NeedLab(t, "a task has to fail")
@@ -66,7 +66,7 @@ func TestAccVM_failedTasksSurvived(t *testing.T) {
 	}
 }
 
-// survives makes a VM and destroys it, and wants the fault to have happened.
+// survives creates and destroys a VM, and checks that the fault fired.
 func survives(t *testing.T, target *acctest.Target, power string, hits func() int) {
 	t.Helper()
 	workspace, vm := applied(t, target, target.Provider()+vmBlock("test", target, "acc-fault", fmt.Sprintf("tags = [\"t\"]\npower = %q", power)))
@@ -82,7 +82,7 @@ func survives(t *testing.T, target *acctest.Target, power string, hits func() in
 	onlyTemplatesLeft(t, target)
 }
 
-// onlyTemplatesLeft wants no guest in the test's ids, whatever its name.
+// onlyTemplatesLeft checks that no guest of any name remains in the test's VMID range.
 func onlyTemplatesLeft(t *testing.T, target *acctest.Target) {
 	t.Helper()
 	guests, err := target.Hand.LiveVMs(context.Background())
@@ -94,8 +94,8 @@ func onlyTemplatesLeft(t *testing.T, target *acctest.Target) {
 	}
 }
 
-// TestAccVM_faultsReported are faults that end an apply: it says what happened,
-// and the next apply heals without a second VM.
+// TestAccVM_faultsReported injects faults that fail an apply. The error reports the cause, and the
+// next apply recovers without creating a second VM.
 func TestAccVM_faultsReported(t *testing.T) {
 	t.Parallel()
 	acctest.NeedLab(t, "a task has to fail")
@@ -137,7 +137,7 @@ func TestAccVM_faultsReported(t *testing.T) {
 	}
 }
 
-// TestAccVM_taskWarnings shows what a task warned of, and goes on.
+// TestAccVM_taskWarnings checks that a task's warnings are shown and the apply continues.
 func TestAccVM_taskWarnings(t *testing.T) {
 	t.Parallel()
 	target := acctest.OnlyLab(t, "a task has to warn")
@@ -151,9 +151,9 @@ func TestAccVM_taskWarnings(t *testing.T) {
 	heals(t, target, workspace, "acc-warned")
 }
 
-// TestAccVM_nodeLostMidTask takes the node away while it clones. PVE's worker is
-// lost with it, and the stub keeps its lock for ever: no token may remove that,
-// so the provider says who can, touches nothing, and goes on when it was done.
+// TestAccVM_nodeLostMidTask takes the node offline during a clone. PVE's worker dies with it, and
+// the partial VM stays locked forever. No token can remove that lock, so the provider reports who
+// can, changes nothing, and continues once the lock is removed.
 func TestAccVM_nodeLostMidTask(t *testing.T) {
 	t.Parallel()
 	target := acctest.OnlyLab(t, "a node has to die in the middle of a task")
@@ -162,7 +162,7 @@ func TestAccVM_nodeLostMidTask(t *testing.T) {
 	held, err := faults.AddTask(pvelab.TaskFault{Type: "qmclone", Hold: true})
 	acctest.Must(t, err)
 	workspace := target.Workspace(t)
-	// Another node answers the API than the one that is lost.
+	// The API is served by a node other than the one that fails.
 	elsewhere := *target
 	elsewhere.Endpoint = target.Lab.NodeURL("pve3")
 	acctest.Must(t, workspace.Write(elsewhere.Provider()+vmBlock("test", target, "acc-away", `power = "stopped"`)))
@@ -176,7 +176,7 @@ func TestAccVM_nodeLostMidTask(t *testing.T) {
 			return target.Lab.Counters().Snapshot().Sub(before).Requests["GET /nodes/{node}/tasks/{upid}/status"] > 0
 		})
 	}
-	asksAfter("the task") // The clone's answer has arrived then.
+	asksAfter("the task") // By then the response to the clone has arrived.
 	acctest.Must(t, faults.NodeOffline("pve1"))
 	asksAfter("the task that is lost")
 	acctest.Must(t, faults.NodeOnline("pve1"))
@@ -198,8 +198,8 @@ func TestAccVM_nodeLostMidTask(t *testing.T) {
 	heals(t, target, workspace, "acc-away")
 }
 
-// TestAccVM_nodeAwayAtRefresh keeps what it cannot see: no plan to make it anew,
-// and no change until the node is back.
+// TestAccVM_nodeAwayAtRefresh checks that a VM on an offline node stays in the state: no plan
+// recreates it, and nothing changes until the node is back.
 func TestAccVM_nodeAwayAtRefresh(t *testing.T) {
 	t.Parallel()
 	target := acctest.OnlyLab(t, "a node has to be away")

@@ -8,8 +8,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 )
 
-// TestAccVM_fifty makes fifty VMs at once from one template: no id collides, and
-// nobody is shown a lock.
+// TestAccVM_fifty creates fifty VMs concurrently from one template, without a VMID collision or a
+// visible lock error.
 func TestAccVM_fifty(t *testing.T) {
 	acctest.Long(t, "makes fifty VMs")
 	target := acctest.New(t)
@@ -30,7 +30,7 @@ resource "proxmox_vm" "many" {
 	if strings.Contains(output, "got timeout") || strings.Contains(output, "can't lock") {
 		t.Errorf("a lock was shown:\n%s", output)
 	}
-	// On a busy node some tasks die before they have begun, and are made once more.
+	// On a busy node some tasks die before they start, and are retried.
 	if clones := count.Requests["POST /nodes/{node}/qemu/{vmid}/clone"]; clones != number && target.Lab != nil {
 		t.Errorf("%d clones for %d VMs: ids collided", clones, number)
 	}

@@ -14,7 +14,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// service is what HA says of a guest; nil where it does not know it.
+// service returns a guest's HA status, or nil if HA does not manage it.
 func service(t *testing.T, target *acctest.Target, sid string) map[string]any {
 	t.Helper()
 	var entries []map[string]any
@@ -27,7 +27,7 @@ func service(t *testing.T, target *acctest.Target, sid string) map[string]any {
 	return nil
 }
 
-// jobs are a guest's replication jobs, by target.
+// jobs returns a guest's replication jobs, by target.
 func jobs(t *testing.T, target *acctest.Target, vmid int) map[string]map[string]any {
 	t.Helper()
 	var all []map[string]any
@@ -41,7 +41,7 @@ func jobs(t *testing.T, target *acctest.Target, vmid int) map[string]map[string]
 	return found
 }
 
-// has wants an object of the API to have these values, as they are printed.
+// has checks that an API object has the given values, compared as printed.
 func has(t *testing.T, what string, object map[string]any, want map[string]string) {
 	t.Helper()
 	for key, value := range want {
@@ -51,12 +51,12 @@ func has(t *testing.T, what string, object map[string]any, want map[string]strin
 	}
 }
 
-// onZFS is a VM whose disks can be replicated.
+// onZFS configures a VM whose disks can be replicated.
 func onZFS(target *acctest.Target, name, body string) string {
 	return target.Provider() + vmBlock("test", target, name, "node = \"pve1\"\nstorage = \"local-zfs\"\n"+body)
 }
 
-// TestAccVM_ha goes through the life of a VM under HA and replication.
+// TestAccVM_ha covers the lifecycle of a VM with HA and replication.
 func TestAccVM_ha(t *testing.T) {
 	t.Parallel()
 	acctest.NeedLab(t, "it takes ZFS")
@@ -77,7 +77,7 @@ func TestAccVM_ha(t *testing.T) {
 		has(t, "the job", made["pve2"], map[string]string{"schedule": "*/5", "comment": "a copy"})
 		acctest.EmptyPlan(t, workspace)
 
-		// Each changes in place, and back to PVE's default.
+		// Each setting is updated in place, and reset to PVE's default when removed.
 		said(t, apply(t, workspace, config(`
   ha          = { max_relocate = 2 }
   replication = { pve2 = { rate_mbps = 10, enabled = false } }
@@ -90,7 +90,7 @@ func TestAccVM_ha(t *testing.T) {
 		has(t, "the job", made["pve2"], map[string]string{"rate": "10", "disable": "1", "comment": "<nil>", "schedule": "<nil>"})
 		acctest.EmptyPlan(t, workspace)
 
-		// Drift is shown and mended.
+		// Drift is detected and corrected.
 		acctest.Must(t, target.Hand.Call(ctx, http.MethodDelete, "/cluster/ha/resources/"+sid, nil, nil))
 		acctest.Must(t, target.Hand.Call(ctx, http.MethodPut, "/cluster/replication/"+fmt.Sprint(made["pve2"]["id"]), byhand.Params{"rate": 5}, nil))
 		output := acctest.MustRun(t, workspace, applyArgs...)
@@ -99,7 +99,7 @@ func TestAccVM_ha(t *testing.T) {
 		has(t, "the job", jobs(t, target, vmid)["pve2"], map[string]string{"rate": "10"})
 		acctest.EmptyPlan(t, workspace)
 
-		// HA does what power and its own state say, and the plan tells.
+		// HA follows power and ha.state, and the plan announces it.
 		said(t, apply(t, workspace, config("power = \"stopped\"\nha = {}\nreplication = { pve2 = {} }")), "The HA manager stops VM")
 		has(t, "HA", service(t, target, sid), map[string]string{"request_state": "stopped"})
 		acctest.EmptyPlan(t, workspace)
@@ -111,7 +111,7 @@ func TestAccVM_ha(t *testing.T) {
 		acctest.Must(t, workspace.Write(config("power = \"stopped\"\nha = { state = \"started\" }")))
 		planFails(t, workspace, "HA would keep the guest running")
 
-		// Taken out, the VM goes on, and what others set up afterwards is theirs.
+		// Removing them leaves the VM running. What others set up afterwards stays unmanaged.
 		apply(t, workspace, config(""))
 		if left := service(t, target, sid); left != nil || len(jobs(t, target, vmid)) > 0 {
 			t.Errorf("these are left: %v, %v", left, jobs(t, target, vmid))
@@ -123,7 +123,7 @@ func TestAccVM_ha(t *testing.T) {
 		acctest.EmptyPlan(t, workspace)
 		refuses(t, workspace, destroyArgs, "The HA manager manages it", "not configured here")
 
-		// Configured, it is taken over, and goes with the VM.
+		// Once configured, existing HA and replication are taken over, and deleted with the VM.
 		said(t, apply(t, workspace, config("ha = {}\nreplication = { pve2 = {} }")), "manages VM", "already")
 		has(t, "HA", service(t, target, sid), map[string]string{"max_restart": "5"})
 		acctest.EmptyPlan(t, workspace)
@@ -135,8 +135,8 @@ func TestAccVM_ha(t *testing.T) {
 	})
 }
 
-// TestAccVM_haMoves: HA moves a VM to the node that it is copied to, and the job turns
-// around. Nothing is to be planned.
+// TestAccVM_haMoves checks that the plan stays empty when HA moves a VM to its replication target
+// and the job reverses direction.
 func TestAccVM_haMoves(t *testing.T) {
 	t.Parallel()
 	target := acctest.OnlyLab(t, "it takes ZFS")
@@ -160,7 +160,7 @@ func TestAccVM_haMoves(t *testing.T) {
 	}
 }
 
-// TestAccVM_haRefused: what cannot be is refused in the plan.
+// TestAccVM_haRefused checks that invalid HA and replication settings fail the plan.
 func TestAccVM_haRefused(t *testing.T) {
 	t.Parallel()
 	acctest.NeedLab(t, "it takes ZFS")
@@ -187,14 +187,14 @@ func TestAccVM_haRefused(t *testing.T) {
 			acctest.Must(t, workspace.Write(target.Provider()+vmBlock("test", target, "acc-refused", "node = \"pve1\"\n"+body)))
 			planFails(t, workspace, says)
 		}
-		// HA takes more than a VM does.
+		// HA requires more privileges than a VM.
 		other := restricted(t, target, "Plain", "VM.Audit,VM.Allocate,VM.Clone,VM.Config.Options,VM.PowerMgmt,VM.Config.Disk,Datastore.Audit,Datastore.AllocateSpace,SDN.Use")
 		acctest.Must(t, workspace.Write(strings.ReplaceAll(onZFS(target, "acc-refused", "ha = {}\nreplication = { pve2 = {} }"), providerSecret(target), providerSecret(other))))
 		planFails(t, workspace, "Sys.Console on /", "guest.ha")
 	})
 }
 
-// TestAccVM_haImported: an import hands HA and replication over, and plans nothing.
+// TestAccVM_haImported checks that an import takes over HA and replication, with an empty plan.
 func TestAccVM_haImported(t *testing.T) {
 	t.Parallel()
 	target := acctest.OnlyLab(t, "it takes ZFS")
@@ -209,8 +209,8 @@ func TestAccVM_haImported(t *testing.T) {
 	}
 }
 
-// TestAccVM_haBudget: HA and replication of all VMs are read by one list each, and of VMs
-// without them by none.
+// TestAccVM_haBudget checks that HA and replication are each read with one list call for all VMs,
+// and not at all if no VM uses them.
 func TestAccVM_haBudget(t *testing.T) {
 	t.Parallel()
 	target := acctest.OnlyLab(t, "it takes ZFS", pvelab.Options{Speed: fast})
@@ -233,8 +233,7 @@ func TestAccVM_haBudget(t *testing.T) {
 	acctest.MustRun(t, workspace, destroyArgs...)
 }
 
-// bound is a VM whose creation, change and destruction make each call of HA and
-// replication.
+// bound configures a VM whose create, update and destroy make every HA and replication call.
 func bound(target *acctest.Target, name string, change int) string {
 	return onZFS(target, name, fmt.Sprintf(`
   ha          = { max_restart = %d }
@@ -242,12 +241,11 @@ func bound(target *acctest.Target, name string, change int) string {
 `, 2+change, 2+change%2, 5+change))
 }
 
-// around are the calls that change HA and replication, and the looks at what became of them.
+// around matches the calls that change or read HA and replication.
 const around = "/cluster/(ha|replication).*"
 
-// TestAccVM_haKilled kills the provider at each call about HA and replication, of a
-// creation, an update and a destruction. Nothing is doubled or left, and the next apply
-// finishes.
+// TestAccVM_haKilled kills the provider at each HA and replication call of a create, an update and
+// a destroy. Nothing is duplicated or left behind, and the next apply finishes the work.
 func TestAccVM_haKilled(t *testing.T) {
 	acctest.Long(t, "makes a VM for every call")
 	target := acctest.OnlyLab(t, "it takes ZFS", pvelab.Options{Speed: fast})
@@ -289,7 +287,7 @@ func TestAccVM_haKilled(t *testing.T) {
 	}
 }
 
-// TestAccVM_haLostAnswers loses the answer to each change of HA and replication once.
+// TestAccVM_haLostAnswers drops the response to each HA and replication change once.
 func TestAccVM_haLostAnswers(t *testing.T) {
 	t.Parallel()
 	target := acctest.OnlyLab(t, "it takes ZFS", pvelab.Options{Speed: fast})

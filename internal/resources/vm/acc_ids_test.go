@@ -14,7 +14,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// ledgerPool makes an empty pool, and removes it with what is reserved in it.
+// ledgerPool creates an empty pool, and deletes it with its VMID reservations at cleanup.
 func ledgerPool(t *testing.T, target *acctest.Target, pool string) string {
 	t.Helper()
 	ctx := context.Background()
@@ -28,7 +28,7 @@ func ledgerPool(t *testing.T, target *acctest.Target, pool string) string {
 	return pool
 }
 
-// reserved lists the pools within a pool.
+// reserved lists the pools nested in a pool.
 func reserved(ctx context.Context, t *testing.T, target *acctest.Target, pool string) []string {
 	t.Helper()
 	var pools []struct {
@@ -54,8 +54,8 @@ func withPool(target *acctest.Target, pool string) string {
 	return provider
 }
 
-// TestAccVM_idsAreNotReused creates, destroys and creates again, each time in a
-// process and a state of its own.
+// TestAccVM_idsAreNotReused creates, destroys and creates again, each time with a separate process
+// and state.
 func TestAccVM_idsAreNotReused(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -94,8 +94,8 @@ func TestAccVM_idsAreNotReused(t *testing.T) {
 	}
 }
 
-// TestAccVM_idsOfTwoProcesses has two runs make guests at once, destroy them and
-// make others.
+// TestAccVM_idsOfTwoProcesses has two runs concurrently create guests, destroy them and create
+// more.
 func TestAccVM_idsOfTwoProcesses(t *testing.T) {
 	acctest.Long(t, "makes twelve VMs")
 	target := acctest.New(t)
@@ -141,7 +141,7 @@ resource "proxmox_vm" "many" {
 	}
 }
 
-// TestAccVM_ledgerBudget: to keep ids from coming back takes two calls more.
+// TestAccVM_ledgerBudget checks that reserving a VMID costs at most two extra calls.
 func TestAccVM_ledgerBudget(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t, pvelab.Options{Speed: fast})

@@ -12,8 +12,8 @@ import (
 
 var uuid = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 
-// TestAccVM_import imports by each form of id into an empty state: the plan is
-// empty, so nothing is replaced or restarted.
+// TestAccVM_import imports into an empty state with each ID format. The plan is empty, so nothing
+// is replaced or restarted.
 func TestAccVM_import(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -43,7 +43,7 @@ func TestAccVM_import(t *testing.T) {
 	acctest.MustRun(t, first, "destroy", "-auto-approve")
 }
 
-// TestAccVM_importRefused names what cannot be imported, and why.
+// TestAccVM_importRefused checks that a failed import reports why.
 func TestAccVM_importRefused(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)

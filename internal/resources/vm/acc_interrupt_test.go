@@ -11,7 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/proxy"
 )
 
-// eventually polls until the condition holds, for five minutes at most.
+// eventually polls for up to five minutes until the condition is true.
 func eventually(t *testing.T, what string, condition func() bool) {
 	t.Helper()
 	deadline := time.Now().Add(5 * time.Minute)
@@ -23,7 +23,7 @@ func eventually(t *testing.T, what string, condition func() bool) {
 	}
 }
 
-// finishes applies again and wants the same VM, finished, and nothing left to do.
+// finishes applies again, and expects the same VM to be finished and the plan to be empty.
 func finishes(t *testing.T, target *acctest.Target, workspace *cli.Workspace, name string) {
 	t.Helper()
 	ctx := context.Background()
@@ -49,8 +49,8 @@ func finishes(t *testing.T, target *acctest.Target, workspace *cli.Workspace, na
 	acctest.Must(t, target.CheckGone(name)(nil))
 }
 
-// TestAccVM_interruptClone presses Ctrl-C in the middle of the clone. The VM is
-// in state, not tainted, and the next apply finishes it.
+// TestAccVM_interruptClone sends Ctrl-C during the clone. The VM is in the state and not tainted,
+// and the next apply finishes it.
 func TestAccVM_interruptClone(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -63,8 +63,7 @@ func TestAccVM_interruptClone(t *testing.T) {
 	finishes(t, target, workspace, "acc-ctrl-c")
 }
 
-// TestAccVM_interruptWait presses Ctrl-C while the agent of a started VM is
-// waited for.
+// TestAccVM_interruptWait sends Ctrl-C while the provider waits for a started VM's agent.
 func TestAccVM_interruptWait(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -80,9 +79,9 @@ func TestAccVM_interruptWait(t *testing.T) {
 	finishes(t, target, workspace, "acc-ctrl-c-wait")
 }
 
-// TestAccVM_killClone kills the CLI and the provider in the middle of a clone,
-// as a power cut would. Nothing could be saved, so the next apply names the
-// unfinished guest and makes no second one.
+// TestAccVM_killClone kills the CLI and the provider during a clone, as a power failure would.
+// Nothing was saved, so the next apply reports the unfinished guest and does not create a second
+// one.
 func TestAccVM_killClone(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -99,7 +98,7 @@ func TestAccVM_killClone(t *testing.T) {
 	said(t, output, "did not finish", "import", "destroy")
 	said(t, output, strconv.Itoa(unfinished.VMID))
 
-	// One of the two ways out: import it, and the apply finishes it.
+	// One of the two remedies: import the VM, and the apply finishes it.
 	acctest.MustRun(t, workspace, "import", "-lock=false", address, strconv.Itoa(unfinished.VMID))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-lock=false")
 	if target.One(t, "acc-killed").VMID != unfinished.VMID {
@@ -112,8 +111,8 @@ func TestAccVM_killClone(t *testing.T) {
 	acctest.Must(t, target.CheckGone("acc-killed")(nil))
 }
 
-// TestAccVM_killProvider kills the provider alone in the middle of a clone: the
-// CLI reports the crash and the VM is unfinished.
+// TestAccVM_killProvider kills only the provider during a clone. The CLI reports the crash, and the
+// VM is unfinished.
 func TestAccVM_killProvider(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -128,8 +127,8 @@ func TestAccVM_killProvider(t *testing.T) {
 	said(t, output, "did not finish", strconv.Itoa(target.One(t, "acc-crashed").VMID))
 }
 
-// heals applies once more after a failure: exactly one VM is there then, the
-// plan is empty, and destroying leaves nothing.
+// heals applies again after a failure. It expects exactly one VM, an empty plan, and a destroy that
+// leaves nothing behind.
 func heals(t *testing.T, target *acctest.Target, workspace *cli.Workspace, name string) {
 	t.Helper()
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")

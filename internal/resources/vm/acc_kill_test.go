@@ -15,8 +15,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// killedAt runs a command and kills the provider at a call, when PVE has done it and
-// before its answer. It reports false if the command came to its end before that.
+// killedAt runs a command and kills the provider at a call, after PVE has executed it and before
+// the response. It returns false if the command finished before that call.
 func killedAt(t *testing.T, target *acctest.Target, workspace *cli.Workspace, at proxy.Fault, args ...string) bool {
 	t.Helper()
 	_, killed := target.StopAt(t, workspace, at, (*cli.Process).KillProvider, args...)
@@ -25,8 +25,8 @@ func killedAt(t *testing.T, target *acctest.Target, workspace *cli.Workspace, at
 	return killed
 }
 
-// recovers applies again until a VM is in the state: an unfinished one of the
-// run that was killed is named, imported and finished.
+// recovers applies until a VM is in the state. An unfinished VM from the killed run is reported,
+// imported and finished.
 func recovers(t *testing.T, target *acctest.Target, workspace *cli.Workspace, name string) (output string) {
 	t.Helper()
 	ctx := context.Background()
@@ -42,14 +42,14 @@ func recovers(t *testing.T, target *acctest.Target, workspace *cli.Workspace, na
 	return acctest.MustRun(t, workspace, "apply", "-auto-approve")
 }
 
-// volumes are the volumes of the test's ids on all storages of all nodes. One on a shared
-// storage is there for each node.
+// volumes returns the volumes in the test's VMID range on all storages of all nodes. A volume on a
+// shared storage appears once per node.
 func volumes(t *testing.T, target *acctest.Target) map[string]int {
 	t.Helper()
 	return volumesOn(t, target, target.Nodes(t)...)
 }
 
-// volumesOn are those of some nodes.
+// volumesOn is like volumes, for the given nodes.
 func volumesOn(t *testing.T, target *acctest.Target, nodes ...string) map[string]int {
 	t.Helper()
 	ctx := context.Background()
@@ -73,7 +73,7 @@ func volumesOn(t *testing.T, target *acctest.Target, nodes ...string) map[string
 	return found
 }
 
-// accounted wants every volume to belong to a guest that there is.
+// accounted checks that every volume belongs to an existing guest.
 func accounted(t *testing.T, target *acctest.Target, guests ...int) {
 	t.Helper()
 	for volume, vmid := range volumes(t, target) {
@@ -87,8 +87,7 @@ func accounted(t *testing.T, target *acctest.Target, guests ...int) {
 	}
 }
 
-// killable is a VM whose life makes every kind of call: it is grown, started
-// and waited for.
+// killable configures a VM that causes every kind of call: it is resized, started and waited for.
 func killable(target *acctest.Target, facts acctest.Facts, name string, change int) string {
 	return target.Provider() + vmBlock("test", target, name, fmt.Sprintf(`
   cpu        = { cores = %d }
@@ -100,7 +99,7 @@ func killable(target *acctest.Target, facts acctest.Facts, name string, change i
 `, coresAt(change), facts.BootDisk, facts.SizeGiB+1+change))
 }
 
-// wantKills fails a test that killed the provider less often than the operation has steps.
+// wantKills fails the test if the provider was killed fewer times than the operation has steps.
 func wantKills(t *testing.T, kills, least int) {
 	t.Helper()
 	if kills < least {
@@ -108,11 +107,11 @@ func wantKills(t *testing.T, kills, least int) {
 	}
 }
 
-// coresAt alternates, as no VM has more processors than its node.
+// coresAt alternates between 1 and 2, because a VM cannot have more processors than its node.
 func coresAt(change int) int { return 1 + change%2 }
 
-// bystander is a stranger's VM in the test's ids, and the check that it was left
-// alone.
+// bystander creates an unmanaged VM in the test's VMID range, and returns a check that it is
+// untouched.
 func bystander(t *testing.T, target *acctest.Target) (vmid int, check func()) {
 	t.Helper()
 	vmid = target.Foreign(0)
@@ -121,8 +120,8 @@ func bystander(t *testing.T, target *acctest.Target) (vmid int, check func()) {
 	return vmid, untouched(t, target, vmid)
 }
 
-// TestAccVM_killedInCreate kills the provider after every change that a create
-// makes. One VM is there in the end, or the run has said which are.
+// TestAccVM_killedInCreate kills the provider after each change of a create. In the end there is
+// one VM, or the run has reported the others.
 func TestAccVM_killedInCreate(t *testing.T) {
 	acctest.Long(t, "creates a VM for every change that a create makes")
 	target := acctest.New(t, pvelab.Options{Speed: fast})
@@ -137,7 +136,7 @@ func TestAccVM_killedInCreate(t *testing.T) {
 	}
 	wantKills(t, calls-1, 5) // clone, resize, configure, start, mark as provisioned
 
-	// How many polls come before it differs, so that no number tells the last call.
+	// The number of preceding polls varies, so the last call cannot be selected by its index.
 	if _, lost := killedCreate(t, target, "acc-killed-last", killable(target, facts, "acc-killed-last", 0), lastCall); !lost {
 		t.Error("killed at its last call a create leaves no finished VM outside the state")
 	}
@@ -145,8 +144,8 @@ func TestAccVM_killedInCreate(t *testing.T) {
 	check()
 }
 
-// TestAccVM_killedElsewhere kills the provider after every change of a create whose clone is
-// made beside its template, and migrated.
+// TestAccVM_killedElsewhere kills the provider after each change of a create that clones on the
+// template's node and then migrates.
 func TestAccVM_killedElsewhere(t *testing.T) {
 	acctest.Long(t, "creates a VM for every change that a create makes")
 	target := acctest.OnlyLab(t, "it takes a template on a storage that is not shared", pvelab.Options{Speed: fast})
@@ -163,12 +162,11 @@ func TestAccVM_killedElsewhere(t *testing.T) {
 	wantKills(t, calls-1, 4) // clone, migrate, start, mark as provisioned
 }
 
-// lastCall is the last one of a create: the write that says that the VM is finished.
+// lastCall matches the last call of a create: the write that marks the VM as finished.
 var lastCall = proxy.Fault{Method: http.MethodPut, Path: configPath, Skip: 1}
 
-// killedCreate kills the provider at a call of a create, recovers, and destroys. It
-// reports whether it came to that call, and whether the VM was finished and in no
-// state then.
+// killedCreate kills the provider at a call of a create, recovers, and destroys. It reports whether
+// that call was reached, and whether the VM was then finished but not in the state.
 func killedCreate(t *testing.T, target *acctest.Target, name, configuration string, at proxy.Fault) (hit, unsaved bool) {
 	t.Helper()
 	workspace := target.Workspace(t)
@@ -194,9 +192,9 @@ func killedCreate(t *testing.T, target *acctest.Target, name, configuration stri
 	return hit, lost != 0
 }
 
-// TestAccVM_lastCall: nothing follows the write that says that the VM is
-// finished. So there is one moment only, until the CLI has saved what the
-// provider returns, in which a kill leaves a finished VM in no state.
+// TestAccVM_lastCall checks that no call follows the write that marks the VM as finished. A kill
+// can then leave a finished VM outside the state only until the CLI has saved the provider's
+// result.
 func TestAccVM_lastCall(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t, pvelab.Options{Speed: fast})
@@ -213,7 +211,7 @@ func TestAccVM_lastCall(t *testing.T) {
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 }
 
-// finishedButUnsaved finds a VM that is finished by its marker and in no state.
+// finishedButUnsaved finds a VM that is marked as finished but is not in the state.
 func finishedButUnsaved(t *testing.T, target *acctest.Target, workspace *cli.Workspace, name string) int {
 	t.Helper()
 	ctx := context.Background()
@@ -232,8 +230,8 @@ func finishedButUnsaved(t *testing.T, target *acctest.Target, workspace *cli.Wor
 	return found[0].VMID
 }
 
-// TestAccVM_killedInUpdate kills the provider after every change that is made by an
-// update that grows a disk, changes the processors and restarts the VM.
+// TestAccVM_killedInUpdate kills the provider after each change of an update that grows a disk,
+// changes the processors and restarts the VM.
 func TestAccVM_killedInUpdate(t *testing.T) {
 	acctest.Long(t, "updates a VM for every change that an update makes")
 	target := acctest.New(t, pvelab.Options{Speed: fast})
@@ -261,7 +259,7 @@ func TestAccVM_killedInUpdate(t *testing.T) {
 		if changes, output, err := workspace.Plan(ctx); err != nil || changes {
 			t.Errorf("call %d: the plan is not empty: %v\n%s", skip, err, output)
 		}
-		// After a kill in the restart the VM still boots, and would not hear the next one.
+		// After a kill during the restart the VM is still booting, and would miss the next restart.
 		eventually(t, "the agent answers", func() bool {
 			return target.Hand.Call(ctx, http.MethodPost, fmt.Sprintf("/nodes/%s/qemu/%d/agent/ping", target.Node, vmidOf(vm)), nil, nil) == nil
 		})
@@ -271,8 +269,7 @@ func TestAccVM_killedInUpdate(t *testing.T) {
 	check()
 }
 
-// TestAccVM_killedInDelete kills the provider after every change in the
-// destruction of a running VM.
+// TestAccVM_killedInDelete kills the provider after each change while it destroys a running VM.
 func TestAccVM_killedInDelete(t *testing.T) {
 	acctest.Long(t, "destroys a VM for every change that a destroy makes")
 	target := acctest.New(t, pvelab.Options{Speed: fast})

@@ -12,7 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/cli"
 )
 
-// apply applies another configuration.
+// apply writes a configuration and applies it.
 func apply(t *testing.T, workspace *cli.Workspace, config string) (output string) {
 	t.Helper()
 	acctest.Must(t, workspace.Write(config))
@@ -20,7 +20,7 @@ func apply(t *testing.T, workspace *cli.Workspace, config string) (output string
 	return acctest.MustRun(t, workspace, "apply", "-auto-approve")
 }
 
-// refuses wants a command to fail, and to say so.
+// refuses expects a command to fail with the given messages.
 func refuses(t *testing.T, workspace *cli.Workspace, args []string, want ...string) {
 	t.Helper()
 	output, err := workspace.Run(context.Background(), args...)
@@ -35,8 +35,8 @@ var (
 	applyArgs   = []string{"apply", "-auto-approve"}
 )
 
-// TestAccVM_unknownDisks adds a disk by hand and detaches another: destroying
-// and replacing name them and do nothing, until it is said that they go too.
+// TestAccVM_unknownDisks manually adds one disk and detaches another. Destroy and replace report
+// them and do nothing, until unknown_disks allows deleting them.
 func TestAccVM_unknownDisks(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -54,7 +54,7 @@ func TestAccVM_unknownDisks(t *testing.T) {
 
 	refuses(t, workspace, destroyArgs, "scsi5="+storage, "unused0="+storage, "unknown_disks")
 	refuses(t, workspace, append(applyArgs, "-replace="+address), "scsi5="+storage, "unused0="+storage)
-	// Right before the call they are looked at once more.
+	// The disks are checked again right before the call.
 	refuses(t, workspace, append(destroyArgs, "-refresh=false"), "scsi5="+storage, "Nothing was stopped")
 	if after := volumes(t, target); len(after) != len(before) {
 		t.Errorf("the volumes are %v, before %v", after, before)
@@ -65,8 +65,8 @@ func TestAccVM_unknownDisks(t *testing.T) {
 	accounted(t, target)
 }
 
-// TestAccVM_managed refuses in the plan to destroy what HA or replication stand
-// on, and stops nothing.
+// TestAccVM_managed checks that the plan rejects destroying a VM that HA or replication depends on,
+// and stops nothing.
 func TestAccVM_managed(t *testing.T) {
 	t.Parallel()
 	target := acctest.OnlyLab(t, "replication takes a storage of ZFS")
@@ -111,8 +111,8 @@ func TestAccVM_managed(t *testing.T) {
 	acctest.MustRun(t, workspace, destroyArgs...)
 }
 
-// TestAccVM_power goes through the powers, and leaves a VM alone that somebody
-// else has stopped, unless that is to be repaired.
+// TestAccVM_power cycles through the power states. A VM that was stopped outside Terraform stays
+// stopped, unless that drift is to be repaired.
 func TestAccVM_power(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -149,8 +149,8 @@ func TestAccVM_power(t *testing.T) {
 	acctest.MustRun(t, workspace, destroyArgs...)
 }
 
-// TestAccVM_hardStop: a guest deaf to shutdowns is stopped when its time is over,
-// or that is an error; a protected one is not even asked.
+// TestAccVM_hardStop checks that a guest that ignores the shutdown is either stopped after the
+// timeout or causes an error. A protected guest is not shut down at all.
 func TestAccVM_hardStop(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -159,7 +159,7 @@ func TestAccVM_hardStop(t *testing.T) {
 		return target.Provider() + vmBlock("test", target, "acc-deaf", "acpi = false\nagent = { enabled = false }\n"+body)
 	}
 	workspace, vm := applied(t, target, config(`stop = { shutdown_timeout = "5s", force = false }`))
-	if target.Lab != nil { // A real VM is deaf without ACPI and agent.
+	if target.Lab != nil { // A real VM without ACPI and agent ignores shutdowns anyway.
 		target.Lab.Faults().IgnoreShutdown(vmidOf(vm), true)
 	}
 	refuses(t, workspace, destroyArgs, "timeout")
@@ -173,8 +173,8 @@ func TestAccVM_hardStop(t *testing.T) {
 	onlyTemplatesLeft(t, target)
 }
 
-// TestAccVM_cloudInit waits for cloud-init: the VM is installing, then running;
-// a failure is told in the guest's own words, and fails.
+// TestAccVM_cloudInit waits for cloud-init: the VM is installing, then running. A cloud-init
+// failure fails the apply with the guest's own message.
 func TestAccVM_cloudInit(t *testing.T) {
 	t.Parallel()
 	target := acctest.OnlyLab(t, "cloud-init has to fail in the guest")
@@ -183,7 +183,7 @@ func TestAccVM_cloudInit(t *testing.T) {
 	}
 	workspace := target.Workspace(t)
 	target.Lab.Faults().MuteAgent(target.First, true)
-	output := apply(t, workspace, config("acc-cloud-init", `timeouts = { create = "30s" }`)) // A busy machine has to get to the wait.
+	output := apply(t, workspace, config("acc-cloud-init", `timeouts = { create = "30s" }`)) // Long enough for a busy machine to reach the wait.
 	said(t, output, "warning", "waiting for cloud-init")
 	vm := acctest.Resource(t, workspace, address)
 	if vm.Values["status"] != "installing" || vm.Values["provisioned"] != false || vm.Tainted {
@@ -208,17 +208,17 @@ func TestAccVM_cloudInit(t *testing.T) {
 	}
 	heals(t, target, workspace, "acc-cloud-fails")
 
-	// Without the privilege it is refused in the plan, by name.
+	// Without the privilege, the plan fails and names it.
 	blind := restricted(t, target, "Blind", blindPrivileges)
 	acctest.Must(t, workspace.Write(strings.ReplaceAll(config("acc-blind", ""), providerSecret(target), providerSecret(blind))))
 	planFails(t, workspace, "VM.GuestAgent.FileRead", "cloud-init")
 }
 
-// blindPrivileges are all but those that ask the guest agent.
+// blindPrivileges are all privileges except those for the guest agent.
 const blindPrivileges = "VM.Audit,VM.Clone,VM.Allocate,VM.Config.Options,VM.Config.CPU,VM.Config.Memory,VM.Config.Disk,VM.Config.Network,VM.Config.Cloudinit,VM.Config.CDROM,VM.PowerMgmt,Datastore.AllocateSpace,Datastore.Audit,SDN.Use"
 
-// restricted is the target with a token of its own that has these privileges
-// everywhere, by a role of that name.
+// restricted returns the target with a new token that has the given privileges on all paths,
+// through a role of the given name.
 func restricted(t *testing.T, target *acctest.Target, role, privileges string) *acctest.Target {
 	t.Helper()
 	var token struct {
@@ -242,7 +242,7 @@ func restricted(t *testing.T, target *acctest.Target, role, privileges string) *
 	return &other
 }
 
-// providerSecret are the lines of the provider block that sign in.
+// providerSecret returns the credential lines of the provider block.
 func providerSecret(target *acctest.Target) string {
 	return fmt.Sprintf("token_id     = %q\n  token_secret = %q", target.TokenID, target.TokenSecret)
 }

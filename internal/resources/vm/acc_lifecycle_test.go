@@ -20,7 +20,7 @@ func TestMain(m *testing.M) { acctest.Main(m) }
 
 const address = "proxmox_vm.test"
 
-// settings are what the lifecycle changes in place.
+// settings are the values that the lifecycle test updates in place.
 type settings struct {
 	cores, memory, size int
 	tags                string
@@ -62,7 +62,7 @@ resource "proxmox_vm" "test" {
 `, name, target.Template, s.tags, s.description, s.cores, s.memory, facts.BootDisk, s.size, s.bridge, s.firewall, vlan)
 }
 
-// TestAccVM_lifecycle goes once through everything that happens to a VM.
+// TestAccVM_lifecycle covers the whole lifecycle of a VM.
 func TestAccVM_lifecycle(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -99,7 +99,7 @@ func TestAccVM_lifecycle(t *testing.T) {
 				Check: target.CheckConfig(address, lifecycleWants(facts, name, after)),
 			},
 			{
-				// Drift: what somebody changed by hand is put back in place.
+				// Drift: manual changes are reverted in place.
 				PreConfig: func() {
 					target.ConfigureByHand(t, name, byhand.Params{"cores": 3, "memory": 256, "tags": "by-hand"})
 				},
@@ -113,7 +113,7 @@ func TestAccVM_lifecycle(t *testing.T) {
 	})
 }
 
-// lifecycleWants are the settings as PVE's configuration says them.
+// lifecycleWants returns the expected settings in PVE's configuration syntax.
 func lifecycleWants(facts acctest.Facts, name string, s settings) map[string]acctest.Want {
 	wants := map[string]acctest.Want{
 		"name":         acctest.Equal(name),
@@ -136,8 +136,8 @@ func lifecycleWants(facts acctest.Facts, name string, s settings) map[string]acc
 	return wants
 }
 
-// TestAccVM_inherit clones with nothing but a name: all else is the template's
-// and never a diff, and the VM is started once.
+// TestAccVM_inherit clones with only a name. Everything else is inherited from the template and
+// causes no diff, and the VM is started once.
 func TestAccVM_inherit(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -165,7 +165,7 @@ resource "proxmox_vm" "test" {
 				}),
 			},
 			{
-				// Stopped by somebody: power is not configured, so it is left alone.
+				// Stopped manually. power is not configured, so the VM stays stopped.
 				PreConfig: func() { target.PowerByHand(t, name, "stop") },
 				Config:    config,
 				ConfigPlanChecks: resource.ConfigPlanChecks{PreApply: []plancheck.PlanCheck{
@@ -176,8 +176,8 @@ resource "proxmox_vm" "test" {
 	})
 }
 
-// TestAccVM_removed sets a value and takes it away again: PVE's default is
-// back, not the value of a template that may be gone.
+// TestAccVM_removed sets a value and removes it again. That restores PVE's default, not the value
+// of a template that may no longer exist.
 func TestAccVM_removed(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)

@@ -21,8 +21,8 @@ resource "proxmox_vm" "many" {
 `, number, target.Template)
 }
 
-// TestAccVM_nothingWaits: as many clones run at once as the CLI asks for. Each is held
-// until the last of them runs too.
+// TestAccVM_nothingWaits checks that as many clones run concurrently as the CLI requests. Each is
+// held until the last one is running too.
 func TestAccVM_nothingWaits(t *testing.T) {
 	t.Parallel()
 	const atOnce = 10
@@ -53,9 +53,9 @@ func TestAccVM_nothingWaits(t *testing.T) {
 	acctest.Must(t, <-applied)
 }
 
-// TestAccVM_crowdedStorage: a storage that takes two clones at once gives the others no
-// lock in time. The provider asks for fewer; each VM is made once, and nobody is shown
-// anything.
+// TestAccVM_crowdedStorage uses a storage that allows two concurrent clones, while the others time
+// out on its lock. The provider lowers its concurrency, creates each VM once, and shows no
+// diagnostics.
 func TestAccVM_crowdedStorage(t *testing.T) {
 	t.Parallel()
 	const number, storage = 30, "shared-nfs"
@@ -63,7 +63,7 @@ func TestAccVM_crowdedStorage(t *testing.T) {
 	workspace := target.Workspace(t)
 	acctest.Must(t, workspace.Write(several(target, number)))
 	target.Lab.Faults().CrowdStorage(storage, 2)
-	// On a busy machine each clone may be done before the next one is asked for.
+	// On a busy machine each clone may finish before the next is requested.
 	held, err := target.Lab.Faults().AddTask(pvelab.TaskFault{Type: "qmclone", Hold: true, Times: 2})
 	acctest.Must(t, err)
 	process, err := workspace.Start(t.Context(), applyArgs...)

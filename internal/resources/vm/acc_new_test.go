@@ -12,8 +12,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// built is a VM without a template, whose disk is a copy of the template's. It boots, and
-// its agent answers.
+// built configures a VM without a template, whose disk is a copy of the template's. It boots, and
+// its agent responds.
 func built(t *testing.T, target *acctest.Target, name, body string) string {
 	t.Helper()
 	facts := target.Facts(t)
@@ -36,8 +36,8 @@ resource "proxmox_vm" "test" {
 `, name, target.Node, facts.Storage, facts.Volume, facts.SizeGiB+1, facts.Bridges[0], body)
 }
 
-// TestAccVM_new makes a VM of a disk image, in few calls, changes it in place, imports it
-// and destroys it.
+// TestAccVM_new creates a VM from a disk image in few calls, updates it in place, imports it and
+// destroys it.
 func TestAccVM_new(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t, pvelab.Options{Speed: fast})
@@ -54,7 +54,7 @@ func TestAccVM_new(t *testing.T) {
 		t.Errorf("it is %v, finished %v, of template %v", vm.Values["status"], vm.Values["provisioned"], vm.Values["template"])
 	}
 
-	// PVE does not say what the disk was made from.
+	// PVE does not record the disk's source image.
 	acctest.MustRun(t, workspace, "state", "rm", address)
 	acctest.MustRun(t, workspace, "import", address, fmt.Sprint(vmidOf(vm)))
 	acctest.EmptyPlan(t, workspace)
@@ -64,8 +64,8 @@ func TestAccVM_new(t *testing.T) {
 	accounted(t, target)
 }
 
-// TestAccVM_newTooSmall: how large an image is that the same run loads is known only then.
-// A disk that is to be smaller is refused before anything is made of it.
+// TestAccVM_newTooSmall uses an image that the same run downloads, so its size is known only at
+// apply. A smaller disk is rejected before anything is created from it.
 func TestAccVM_newTooSmall(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t, pvelab.Options{Speed: fast})
@@ -103,8 +103,8 @@ resource "proxmox_vm" "test" {
 
 const createPath = "/nodes/[^/]+/qemu"
 
-// TestAccVM_newKilled kills the provider after every change that a creation without a
-// template makes: one VM is there in the end, and no volume that is nobody's.
+// TestAccVM_newKilled kills the provider after each change of a create without a template. In the
+// end there is one VM and no orphaned volume.
 func TestAccVM_newKilled(t *testing.T) {
 	acctest.Long(t, "creates a VM for every change that a create makes")
 	target := acctest.New(t, pvelab.Options{Speed: fast})
@@ -119,8 +119,7 @@ func TestAccVM_newKilled(t *testing.T) {
 	wantKills(t, calls-1, 4) // create, resize, start, mark as provisioned
 }
 
-// TestAccVM_newFaults: a user never notices an answer that is lost, nor a lock that cannot
-// be had.
+// TestAccVM_newFaults checks that a user notices neither a lost response nor a lock timeout.
 func TestAccVM_newFaults(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string]proxy.Fault{
@@ -146,8 +145,8 @@ func TestAccVM_newFaults(t *testing.T) {
 	}
 }
 
-// TestAccVM_diskFromImageKilled adds a disk to a VM, and kills the provider at each change:
-// the disk is there once, or not at all.
+// TestAccVM_diskFromImageKilled adds a disk to a VM, and kills the provider at each change. The
+// disk exists at most once.
 func TestAccVM_diskFromImageKilled(t *testing.T) {
 	acctest.Long(t, "updates a VM for every change that an update makes")
 	target := acctest.New(t)

@@ -23,9 +23,8 @@ func move(t *testing.T, target *acctest.Target, vmid int, to string) {
 	acctest.Must(t, target.Hand.Task(ctx, http.MethodPost, path, byhand.Params{"target": to, "online": 1, "with-local-disks": 1}))
 }
 
-// TestAccVM_movedAllowed: a VM that moved is the same VM. On an allowed node
-// there is nothing to do; elsewhere it is migrated back while it runs, and never
-// replaced.
+// TestAccVM_movedAllowed checks that a migrated VM is never replaced. On an allowed node the plan
+// is empty. From any other node the VM is migrated back live.
 func TestAccVM_movedAllowed(t *testing.T) {
 	t.Parallel()
 	target := acctest.NewOn(t, 3)
@@ -55,7 +54,7 @@ func TestAccVM_movedAllowed(t *testing.T) {
 
 	acctest.Must(t, workspace.Write(config(`node = "pve9"`)))
 	planFails(t, workspace, "no node pve9")
-	// A token that may not migrate is told so in the plan.
+	// The plan fails if the token lacks the privilege to migrate.
 	other := restricted(t, target, "Resident", "VM.Audit,VM.Allocate,VM.Config.Options,VM.PowerMgmt,Datastore.Audit,SDN.Use")
 	acctest.Must(t, workspace.Write(strings.ReplaceAll(config(`node = "pve1"`), providerSecret(target), providerSecret(other))))
 	planFails(t, workspace, "VM.Migrate")
@@ -63,8 +62,8 @@ func TestAccVM_movedAllowed(t *testing.T) {
 	acctest.MustRun(t, workspace, destroyArgs...)
 }
 
-// TestAccVM_templateElsewhere clones to another node onto shared storage in one
-// call, and otherwise migrates the clone of a local template before its first start.
+// TestAccVM_templateElsewhere clones to shared storage on another node in one call. The clone of a
+// local template is migrated before its first start instead.
 func TestAccVM_templateElsewhere(t *testing.T) {
 	t.Parallel()
 	target := acctest.NewOn(t, 2)
@@ -97,7 +96,7 @@ func TestAccVM_templateElsewhere(t *testing.T) {
 	acctest.MustRun(t, workspace, destroyArgs...)
 }
 
-// TestAccVM_linkedClone makes a VM that stands on its template's disk, grows it and starts.
+// TestAccVM_linkedClone creates a linked clone, grows its disk and starts it.
 func TestAccVM_linkedClone(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -122,7 +121,7 @@ func TestAccVM_linkedClone(t *testing.T) {
 	}
 }
 
-// rich is a VM with something of everything.
+// rich configures a VM with settings of every kind.
 func rich(target *acctest.Target, facts acctest.Facts) string {
 	return target.Provider() + vmBlock("test", target, "acc-rich", fmt.Sprintf(`
   description = "All of it\n\n* with a list"
@@ -150,8 +149,8 @@ func rich(target *acctest.Target, facts acctest.Facts) string {
 `, facts.BootDisk, facts.SizeGiB+1))
 }
 
-// TestAccVM_generatedConfiguration imports a rich VM by an import block, lets the
-// CLI write its configuration, and plans nothing to change.
+// TestAccVM_generatedConfiguration imports a VM with many settings through an import block, has the
+// CLI generate its configuration, and expects no changes.
 func TestAccVM_generatedConfiguration(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -180,8 +179,8 @@ import {
 	acctest.MustRun(t, first, destroyArgs...)
 }
 
-// TestAccVM_adopt takes over a VM that somebody made by hand: nothing but the
-// marker is written, and nothing is restarted.
+// TestAccVM_adopt adopts a manually created VM. Only the marker is written, and nothing is
+// restarted.
 func TestAccVM_adopt(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -224,8 +223,7 @@ func TestAccVM_adopt(t *testing.T) {
 	onlyTemplatesLeft(t, target)
 }
 
-// TestAccVM_restoreMarker writes a marker again that was deleted by hand, when
-// that is asked for.
+// TestAccVM_restoreMarker checks that restore_marker rewrites a manually deleted marker.
 func TestAccVM_restoreMarker(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -246,7 +244,7 @@ func TestAccVM_restoreMarker(t *testing.T) {
 	acctest.MustRun(t, workspace, destroyArgs...)
 }
 
-// TestAccVM_movedBlock renames a VM in the configuration: it stays what it is.
+// TestAccVM_movedBlock renames a VM's resource with a moved block, without changing the VM.
 func TestAccVM_movedBlock(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -258,8 +256,7 @@ func TestAccVM_movedBlock(t *testing.T) {
 	acctest.MustRun(t, workspace, destroyArgs...)
 }
 
-// TestAccVM_twoApplies runs two applies at once, of two configurations that know
-// nothing of each other.
+// TestAccVM_twoApplies applies two independent configurations concurrently.
 func TestAccVM_twoApplies(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)

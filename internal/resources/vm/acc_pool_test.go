@@ -11,8 +11,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 )
 
-// poolToken makes a pool, a user whose rights come from that pool alone, save
-// for the template, the storage and the bridges, and a token of that user.
+// poolToken creates a pool, a user and a token for that user. The user has privileges only on the
+// pool, the template, the storage and the bridges.
 func poolToken(t *testing.T, target *acctest.Target, pool string) *acctest.Target {
 	t.Helper()
 	ctx := context.Background()
@@ -46,8 +46,8 @@ func poolToken(t *testing.T, target *acctest.Target, pool string) *acctest.Targe
 	return &limited
 }
 
-// TestAccVM_poolOnly runs with a token whose rights come from one pool. They
-// end with the guest, which must then be read as gone and not as unreadable.
+// TestAccVM_poolOnly runs with a token whose privileges come from one pool. They end when the guest
+// is deleted, which must then be read as gone, not as unreadable.
 func TestAccVM_poolOnly(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -72,7 +72,7 @@ func TestAccVM_poolOnly(t *testing.T) {
 	acctest.Must(t, target.CheckGone("acc-pooled")(nil))
 }
 
-// TestAccVM_noRights has a privilege-separated token that was given nothing.
+// TestAccVM_noRights uses a privilege-separated token without any privileges.
 func TestAccVM_noRights(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -99,8 +99,8 @@ func TestAccVM_noRights(t *testing.T) {
 	acctest.Must(t, target.CheckGone("acc-powerless")(nil))
 }
 
-// TestAccVM_poolAndTags moves a running VM to another pool and back, and takes tags in
-// another case for the same.
+// TestAccVM_poolAndTags moves a running VM to another pool and back, and treats tags that differ
+// only in case as equal.
 func TestAccVM_poolAndTags(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -127,7 +127,7 @@ func TestAccVM_poolAndTags(t *testing.T) {
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 }
 
-// TestAccVM_poolOfTheSameRun makes a pool and a VM in it in one apply.
+// TestAccVM_poolOfTheSameRun creates a pool and a VM in it in one apply.
 func TestAccVM_poolOfTheSameRun(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)

@@ -9,7 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 )
 
-// TestAccVM_refusedAtPlan holds what can be known before anything is changed.
+// TestAccVM_refusedAtPlan covers the errors that can be detected before anything is changed.
 func TestAccVM_refusedAtPlan(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -51,7 +51,7 @@ func TestAccVM_refusedAtPlan(t *testing.T) {
 	acctest.Must(t, target.CheckGone("acc-refused")(nil))
 }
 
-// otherSlot is the first slot of the other usual bus.
+// otherSlot returns the first slot of the other common bus.
 func otherSlot(bootDisk string) string {
 	if bootDisk == "scsi0" {
 		return "virtio0"
@@ -60,7 +60,7 @@ func otherSlot(bootDisk string) string {
 	return "scsi0"
 }
 
-// TestAccVM_noRange makes guests only where a range says which ids are ours.
+// TestAccVM_noRange checks that guests cannot be created without a vmid_range.
 func TestAccVM_noRange(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -71,7 +71,7 @@ func TestAccVM_noRange(t *testing.T) {
 	planFails(t, workspace, "vmid_range")
 }
 
-// TestAccVM_shrink refuses to make a disk smaller before anything is sent.
+// TestAccVM_shrink checks that shrinking a disk is rejected before anything is sent.
 func TestAccVM_shrink(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -89,9 +89,9 @@ func TestAccVM_shrink(t *testing.T) {
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 }
 
-// TestAccVM_destroyInSpiteOfThePlan: the CLI plans the configuration before it
-// destroys, so that a refusal stops both. It names the way around it, once the CLI has
-// asked for a resource in its state: here before it plans the other VM.
+// TestAccVM_destroyInSpiteOfThePlan covers a plan error that also blocks a destroy, because the CLI
+// plans the configuration first. The error names the workaround once the CLI has requested a
+// resource in its state, which here happens before it plans the other VM.
 func TestAccVM_destroyInSpiteOfThePlan(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)

@@ -14,7 +14,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestAccVM_killedInReinstall kills the provider after each changing call of a reinstall.
+// TestAccVM_killedInReinstall kills the provider after each mutating call of a reinstall.
 func TestAccVM_killedInReinstall(t *testing.T) {
 	acctest.Long(t, "reinstalls a VM for every change that a reinstall makes")
 	target := acctest.New(t, pvelab.Options{Speed: fast})
@@ -57,7 +57,8 @@ func TestAccVM_killedInReinstall(t *testing.T) {
 			after["description"] != first["description"] || !strings.HasSuffix(after[facts.BootDisk], "size=40G") || len(volumes(t, target)) != volumeCount {
 			t.Errorf("call %d: the VM is %v with the volumes %v", kills, after, volumes(t, target))
 		}
-		// Killed after the last call, it is reinstalled once more, and gets the first name back.
+		// If killed after the last call, the VM is reinstalled again, and the disk gets its first
+		// name back.
 		if finished := killed["description"] == first["description"]; !finished && after[facts.BootDisk] == before[facts.BootDisk] {
 			t.Errorf("call %d: the VM kept its system disk", kills)
 		}

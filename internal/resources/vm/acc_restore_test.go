@@ -12,7 +12,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// backedUp backs a VM up by hand, and returns the backup's id.
+// backedUp backs up a VM manually, and returns the backup's ID.
 func backedUp(t *testing.T, target *acctest.Target, vmid int) string {
 	t.Helper()
 	ctx := context.Background()
@@ -28,7 +28,7 @@ func backedUp(t *testing.T, target *acctest.Target, vmid int) string {
 	return found[0].VolID
 }
 
-// restored is a VM from a backup, with some settings of its own.
+// restored configures a VM from a backup, with some settings of its own.
 func restored(target *acctest.Target, name, backup, body string) string {
 	return target.Provider() + fmt.Sprintf(`
 resource "proxmox_vm" "test" {
@@ -43,8 +43,8 @@ resource "proxmox_vm" "test" {
 
 const noBackups = "QEMU of the test bed makes no backups"
 
-// TestAccVM_restore makes a VM from the backup of one that is still there: both are the
-// provider's, and they share neither address nor uid.
+// TestAccVM_restore creates a VM from the backup of one that still exists. Both are managed, and
+// they share neither address nor uid.
 func TestAccVM_restore(t *testing.T) {
 	t.Parallel()
 	acctest.NeedLab(t, noBackups)
@@ -71,19 +71,19 @@ func TestAccVM_restore(t *testing.T) {
 			t.Errorf("both have %s and %s", after["net0"], after["smbios1"])
 		}
 
-		// An import does not know the backup, and the next apply takes note of it.
+		// An import does not know the backup. The next apply records it.
 		imported := target.Workspace(t)
 		acctest.Must(t, imported.Write(restored(target, "acc-copy", backup, "")))
 		acctest.MustRun(t, imported, "import", address, fmt.Sprint(vmidOf(restoredVM)))
 		said(t, apply(t, imported, restored(target, "acc-copy", backup, "")), "1 changed", "0 destroyed")
 		acctest.EmptyPlan(t, imported)
 
-		// What it was made from is no matter any more, and neither is a template beside it.
+		// Removing restore_from, or adding a template next to it, does not replace the VM.
 		apply(t, copied, strings.Replace(restored(target, "acc-copy", backup, ""), "restore_from", "# ", 1))
 		said(t, apply(t, copied, restored(target, "acc-copy", backup, fmt.Sprintf("template = %d", target.Template))), "0 destroyed")
 		acctest.EmptyPlan(t, copied)
 
-		// Another backup makes another VM.
+		// A different backup forces replacement.
 		said(t, apply(t, copied, restored(target, "acc-copy", backedUp(t, target, vmidOf(restoredVM)), "")), "1 added", "1 destroyed")
 		acctest.MustRun(t, copied, destroyArgs...)
 		acctest.MustRun(t, original, destroyArgs...)
@@ -91,8 +91,8 @@ func TestAccVM_restore(t *testing.T) {
 	}, pvelab.Options{Speed: fast})
 }
 
-// TestAccVM_restoreKilled kills the provider after every single call of a creation from a
-// backup: one VM is there in the end, and the original is left alone.
+// TestAccVM_restoreKilled kills the provider after each call of a create from a backup. In the end
+// there is one VM, and the original is untouched.
 func TestAccVM_restoreKilled(t *testing.T) {
 	acctest.Long(t, "creates a VM for every call that a create makes")
 	target := acctest.OnlyLab(t, noBackups, pvelab.Options{Speed: fast})
@@ -108,8 +108,8 @@ func TestAccVM_restoreKilled(t *testing.T) {
 	wantKills(t, calls-1, 10) // Reads count too.
 }
 
-// TestAccVM_restoreFaults: an answer that is lost makes no second VM, and a restoration that
-// fails leaves none.
+// TestAccVM_restoreFaults checks that a lost response creates no second VM, and that a failed
+// restore leaves none behind.
 func TestAccVM_restoreFaults(t *testing.T) {
 	t.Parallel()
 	target := acctest.OnlyLab(t, noBackups, pvelab.Options{Speed: fast})

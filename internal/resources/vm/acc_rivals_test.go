@@ -29,8 +29,8 @@ func starts(t *testing.T, target *acctest.Target, vmid int) int {
 	return number
 }
 
-// TestAccVM_silentAgent: an agent that never answers holds up nothing. The
-// addresses known last stay, and are said to be stale.
+// TestAccVM_silentAgent checks that an unresponsive agent blocks nothing. The last known addresses
+// are kept and marked as stale.
 func TestAccVM_silentAgent(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -64,9 +64,9 @@ func TestAccVM_silentAgent(t *testing.T) {
 	}
 }
 
-// TestAccVM_changedWhileRunning: what a running VM cannot take waits and is named,
-// or restarts it as the plan has said; all else is in the plan and restarts
-// nothing: tags, an address, another order of what has none.
+// TestAccVM_changedWhileRunning checks that a change that cannot be applied live is reported as
+// pending, or restarts the VM as planned. Other changes restart nothing: tags, an address, or
+// reordering unordered values.
 func TestAccVM_changedWhileRunning(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -106,7 +106,7 @@ func TestAccVM_changedWhileRunning(t *testing.T) {
 	acctest.MustRun(t, workspace, destroyArgs...)
 }
 
-// TestAccVM_badToken: a token that PVE does not know is named in the plan.
+// TestAccVM_badToken checks that the plan reports a token that PVE does not know.
 func TestAccVM_badToken(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -121,8 +121,8 @@ func TestAccVM_badToken(t *testing.T) {
 	acctest.Must(t, target.CheckGone("acc-token")(nil))
 }
 
-// TestAccVM_destroyedAfterStart: a destroy right after a start does not trust the
-// list of guests, which lags.
+// TestAccVM_destroyedAfterStart checks that a destroy right after a start does not rely on the
+// guest list, which lags.
 func TestAccVM_destroyedAfterStart(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -131,7 +131,7 @@ func TestAccVM_destroyedAfterStart(t *testing.T) {
 	onlyTemplatesLeft(t, target)
 }
 
-// TestAccVM_unreadable: a guest that the token may not see any more is not gone.
+// TestAccVM_unreadable checks that a guest that the token can no longer see is not treated as gone.
 func TestAccVM_unreadable(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -145,8 +145,8 @@ func TestAccVM_unreadable(t *testing.T) {
 	acctest.MustRun(t, workspace, destroyArgs...)
 }
 
-// TestAccVM_on84 is what differs on PVE 8: privileges of the guest agent, HA
-// groups, and settings that came later.
+// TestAccVM_on84 covers what differs on PVE 8: guest agent privileges, HA groups, and settings that
+// were added later.
 func TestAccVM_on84(t *testing.T) {
 	t.Parallel()
 	target := acctest.OnlyLab(t, "it is about PVE 8.4", pvelab.Options{Version: "8.4"})

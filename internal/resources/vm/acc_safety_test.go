@@ -12,8 +12,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/cli"
 )
 
-// plain is the smallest useful VM: stopped, so that tests are quick on a real
-// node too. body adds attributes.
+// plain configures the smallest useful VM. It is stopped, so that tests are also fast on a real
+// node. body adds attributes.
 func plain(target *acctest.Target, name, body string) string {
 	return target.Provider() + vmBlock("test", target, name, "power = \"stopped\"\n"+body)
 }
@@ -28,8 +28,7 @@ resource "proxmox_vm" %q {
 `, label, name, target.Template, body)
 }
 
-// applied returns a workspace in which the configuration was applied, and the
-// VM that it made.
+// applied applies the configuration in a new workspace, and returns the workspace and the VM.
 func applied(t *testing.T, target *acctest.Target, config string) (*cli.Workspace, cli.Resource) {
 	t.Helper()
 	workspace := target.Workspace(t)
@@ -45,8 +44,8 @@ func vmidOf(vm cli.Resource) int {
 	return int(number)
 }
 
-// untouched returns a check that a guest's configuration and power are as they
-// were when untouched was called.
+// untouched returns a check that a guest's configuration and power state have not changed since
+// this call.
 func untouched(t *testing.T, target *acctest.Target, vmid int) func() {
 	t.Helper()
 	ctx := context.Background()
@@ -90,8 +89,8 @@ func said(t *testing.T, output string, want ...string) {
 	}
 }
 
-// TestAccVM_copyOfMarker clones our VM by hand. The copy carries our marker
-// line, but with another id in it: it is a stranger.
+// TestAccVM_copyOfMarker manually clones a managed VM. The copy has the marker, but with a VMID
+// other than its own, so it is unmanaged.
 func TestAccVM_copyOfMarker(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -116,9 +115,8 @@ func TestAccVM_copyOfMarker(t *testing.T) {
 	check()
 }
 
-// TestAccVM_markerDeleted removes the marker by hand. The VM is still known by
-// its SMBIOS uuid and creation time: it stays in state, and nothing changes it
-// or makes a second one.
+// TestAccVM_markerDeleted manually removes the marker. The VM is still recognized by its SMBIOS
+// UUID and creation time: it stays in the state, is not changed, and is not created again.
 func TestAccVM_markerDeleted(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -145,13 +143,13 @@ func TestAccVM_markerDeleted(t *testing.T) {
 	check()
 	target.One(t, "acc-damaged")
 
-	// Put back by hand, all is as before.
+	// Restoring the marker manually makes the VM manageable again.
 	acctest.Must(t, target.Hand.Configure(ctx, vmidOf(vm), byhand.Params{"description": original["description"]}))
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 	acctest.Must(t, target.CheckGone("acc-damaged")(nil))
 }
 
-// TestAccVM_takenOver destroys our VM by hand and lets a stranger take its id.
+// TestAccVM_takenOver manually destroys a managed VM, and creates an unmanaged one with its VMID.
 func TestAccVM_takenOver(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -170,7 +168,7 @@ func TestAccVM_takenOver(t *testing.T) {
 	}
 	said(t, output, fmt.Sprint(vmidOf(vm)), "will be created")
 
-	// Destroyed from a state that still names the id, without a refresh first.
+	// Destroy without a refresh, from a state that still has the VMID.
 	output, err = workspace.Destroy(ctx, "-refresh=false")
 	if err != nil {
 		t.Errorf("destroying what is gone is no error: %v\n%s", err, output)
@@ -186,7 +184,8 @@ func TestAccVM_takenOver(t *testing.T) {
 	check()
 }
 
-// TestAccVM_takenOverUpdate is the same for an update from a stale state.
+// TestAccVM_takenOverUpdate checks that an update from a stale state does not touch an unmanaged VM
+// that reuses the VMID.
 func TestAccVM_takenOverUpdate(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -206,7 +205,7 @@ func TestAccVM_takenOverUpdate(t *testing.T) {
 	check()
 }
 
-// TestAccVM_sameName has a stranger with the name of our VM.
+// TestAccVM_sameName checks that an unmanaged VM with the same name is untouched.
 func TestAccVM_sameName(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -225,8 +224,8 @@ func TestAccVM_sameName(t *testing.T) {
 	check()
 }
 
-// TestAccVM_vmidTaken asks for an id that a stranger has: at plan, and when
-// the stranger came between plan and apply.
+// TestAccVM_vmidTaken requests the VMID of an unmanaged VM, both when that exists at plan time and
+// when it appears between plan and apply.
 func TestAccVM_vmidTaken(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)

@@ -14,8 +14,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 )
 
-// TestAccVM_secrets looks for the token's secret and the guest's password in
-// all that a run leaves: logs at TRACE, output, state, plan.
+// TestAccVM_secrets searches everything that a run leaves behind for the token's secret and the
+// guest's password: TRACE logs, output, state and plan.
 func TestAccVM_secrets(t *testing.T) {
 	t.Parallel()
 	const login = `user = "ops", password_wo = var.password, password_wo_version = 1`
@@ -83,7 +83,7 @@ variable "password" {
 	}
 }
 
-// contents reads a file, and what a plan file packs.
+// contents reads a file, including the files inside a plan archive.
 func contents(t *testing.T, path string) string {
 	t.Helper()
 	raw, err := os.ReadFile(path)

@@ -29,12 +29,12 @@ func skipIfShort(t *testing.T) {
 	}
 }
 
-// seedLine is the attribute seed with user data and more.
+// seedLine returns the seed attribute with user data and additional lines.
 func seedLine(storage, user string, lines ...string) string {
 	return fmt.Sprintf("seed = {\n  storage = %q\n  user_data = %q\n  %s\n}", storage, user, strings.Join(lines, "\n  "))
 }
 
-// again applies other lines and wants an empty plan afterwards.
+// again applies a VM with the given lines, and expects an empty plan afterwards.
 func again(t *testing.T, target *acctest.Target, workspace *cli.Workspace, name string, lines ...string) cli.Resource {
 	t.Helper()
 	acctest.Must(t, workspace.Write(target.Provider()+vmBlock("test", target, name, strings.Join(lines, "\n  "))))
@@ -51,10 +51,10 @@ func seedValue(vm cli.Resource, name string) string {
 	return value
 }
 
-// anySeed stands for the uid of any seed. On a real node others have seeds, too.
+// anySeed matches the uid of any seed. A real node may also have other users' seeds.
 const anySeed = "iso/"
 
-// wantSeeds wants these images of a VM and no others.
+// wantSeeds checks that a VM has exactly these images.
 func wantSeeds(t *testing.T, target *acctest.Target, storage string, uid string, want ...string) {
 	t.Helper()
 	if uid == anySeed && target.Lab == nil {
@@ -102,7 +102,7 @@ func text(r cli.Resource, name string) string {
 	return value
 }
 
-// TestAccVM_seed goes once through everything that happens to a VM's own seed.
+// TestAccVM_seed covers the whole lifecycle of a VM's own seed.
 func TestAccVM_seed(t *testing.T) {
 	t.Parallel()
 	acctest.EachVersion(t, seedLifecycle)
@@ -127,7 +127,7 @@ func seedLifecycle(t *testing.T, target *acctest.Target) {
 		t.Errorf("the agent reports %s", addresses)
 	}
 
-	// The running VM changes over, and nothing of the old seed is left.
+	// The running VM switches to the new seed, and the old one is deleted.
 	second := again(t, target, workspace, "acc-seed", with(seedLine(storage, "#!/bin/sh\ntrue\n", seedAddress))...)
 	if seedValue(second, "volume_id") == seedValue(first, "volume_id") || seedValue(second, "instance_id") == seedValue(first, "instance_id") {
 		t.Errorf("other user data leave the seed as it was: %v", second.Values["seed"])
@@ -135,8 +135,7 @@ func seedLifecycle(t *testing.T, target *acctest.Target) {
 	wantSeeds(t, target, storage, uid, seedValue(second, "volume_id"))
 	wantDrive(t, target, second, seedValue(second, "slot"), seedValue(second, "volume_id"))
 
-	// The host name is the VM's name: another one is another image, and the same
-	// instance.
+	// The host name is the VM's name, so a rename changes the image but not the instance ID.
 	third := again(t, target, workspace, "acc-seed-renamed", with(seedLine(storage, "#!/bin/sh\ntrue\n", seedAddress))...)
 	if seedValue(third, "volume_id") == seedValue(second, "volume_id") || seedValue(third, "instance_id") != seedValue(second, "instance_id") {
 		t.Errorf("after a rename: %v", third.Values["seed"])
@@ -145,7 +144,7 @@ func seedLifecycle(t *testing.T, target *acctest.Target) {
 	target.PowerByHand(t, "acc-seed-renamed", "stop")
 	target.PowerByHand(t, "acc-seed-renamed", "start")
 
-	// Drift: the image gone, and out of its drive.
+	// Drift: the image is deleted and ejected.
 	ctx := context.Background()
 	acctest.Must(t, target.Hand.DeleteImage(ctx, target.Node, seedValue(third, "volume_id")))
 	target.ConfigureByHand(t, "acc-seed-renamed", byhand.Params{seedValue(third, "slot"): "none,media=cdrom"})
@@ -153,7 +152,7 @@ func seedLifecycle(t *testing.T, target *acctest.Target) {
 	wantSeeds(t, target, storage, uid, seedValue(third, "volume_id"))
 	wantDrive(t, target, fourth, seedValue(fourth, "slot"), seedValue(third, "volume_id"))
 
-	// Import: the image is recognised by its name.
+	// Import: the image is recognized by its name.
 	acctest.MustRun(t, workspace, "state", "rm", address)
 	acctest.MustRun(t, workspace, "import", address, uid)
 	fifth := again(t, target, workspace, "acc-seed-renamed", with(seedLine(storage, "#!/bin/sh\ntrue\n", seedAddress))...)
@@ -161,7 +160,7 @@ func seedLifecycle(t *testing.T, target *acctest.Target) {
 		t.Errorf("imported: %v", fifth.Values["seed"])
 	}
 
-	// No seed any more: the drive is empty and the image gone.
+	// Removing the seed empties the drive and deletes the image.
 	again(t, target, workspace, "acc-seed-renamed", base...)
 	wantSeeds(t, target, storage, uid)
 	wantDrive(t, target, fifth, seedValue(fifth, "slot"), "none")
@@ -171,8 +170,7 @@ func seedLifecycle(t *testing.T, target *acctest.Target) {
 	wantSeeds(t, target, storage, uid)
 }
 
-// TestAccVM_seedOfNewDevice gives an address to a device that PVE has not made
-// yet.
+// TestAccVM_seedOfNewDevice assigns an address to a device that PVE has not created yet.
 func TestAccVM_seedOfNewDevice(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
@@ -188,7 +186,7 @@ func TestAccVM_seedOfNewDevice(t *testing.T) {
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 }
 
-// TestAccVM_seedGone destroys a VM whose seed, or which itself, is gone.
+// TestAccVM_seedGone runs a destroy after the seed, or the VM itself, was deleted manually.
 func TestAccVM_seedGone(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
@@ -204,7 +202,7 @@ func TestAccVM_seedGone(t *testing.T) {
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve", "-refresh=false")
 	wantSeeds(t, target, "seeds", anySeed)
 
-	// A refresh that finds the VM gone says what is left; what follows deletes it.
+	// A refresh that finds the VM gone reports the leftover seed, and the next command deletes it.
 	vm = again(t, target, workspace, "acc-seed-gone", seedLine("seeds", seedUser), `power = "stopped"`)
 	acctest.Must(t, target.Hand.Destroy(ctx, vmidOf(vm)))
 	_, output, err := workspace.Plan(ctx)
@@ -220,7 +218,7 @@ func TestAccVM_seedGone(t *testing.T) {
 	wantSeeds(t, target, "seeds", anySeed)
 }
 
-// TestAccVM_cdromMoved says so when a VM moved away from its image.
+// TestAccVM_cdromMoved checks for a warning when a VM was migrated to a node without its image.
 func TestAccVM_cdromMoved(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)
@@ -240,7 +238,7 @@ func TestAccVM_cdromMoved(t *testing.T) {
 	if said := acctest.Unwrap(output); err == nil || !strings.Contains(said, "There is no image "+text(seed, "volume_id")+" on node "+other) || !strings.Contains(said, "is not shared") {
 		t.Errorf("the plan says %v:\n%s", err, output)
 	}
-	// PVE takes an image into a drive only where it is; it may go afterwards.
+	// PVE inserts only an image that exists on the node, but it can be deleted afterwards.
 	acctest.Must(t, target.Hand.UploadImage(ctx, other, text(seed, "volume_id"), []byte("x")))
 	acctest.Must(t, target.Hand.Call(ctx, http.MethodPut, fmt.Sprintf("/nodes/%s/qemu/%d/config", other, vmidOf(vm)), byhand.Params{"ide2": text(seed, "volume_id") + ",media=cdrom"}, nil))
 	acctest.Must(t, target.Hand.DeleteImage(ctx, other, text(seed, "volume_id")))
@@ -252,7 +250,7 @@ func TestAccVM_cdromMoved(t *testing.T) {
 	wantSeeds(t, target, storage, text(seed, "uid"))
 }
 
-// TestAccVM_seedMoved makes the seed anew where the VM is.
+// TestAccVM_seedMoved checks that the seed is recreated on the VM's new node.
 func TestAccVM_seedMoved(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
@@ -304,8 +302,7 @@ func TestAccVM_seedRefused(t *testing.T) {
 	}
 }
 
-// TestAccVM_cdromOfSeed has two VMs change over to a new image in one apply, and
-// lose it in one.
+// TestAccVM_cdromOfSeed switches two VMs to a new image in one apply, and removes it in another.
 func TestAccVM_cdromOfSeed(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -340,8 +337,8 @@ func TestAccVM_cdromOfSeed(t *testing.T) {
 	wantDrive(t, target, a, "ide2", text(second, "volume_id"))
 	wantDrive(t, target, b, "ide2", text(second, "volume_id"))
 
-	// A clone by hand names the second image: it must not go with the next
-	// update, and its owner cannot be made to let go of it.
+	// A manual clone refers to the second image. The next update must not delete it, and cannot
+	// eject it from the clone.
 	acctest.Must(t, target.Hand.Clone(ctx, vmidOf(b), target.Foreign(1), "by-hand", nil))
 	_, _, third := apply(config("#!/bin/sh\ntrue\n", drive))
 	_, _, fourth := apply(config("#!/bin/sh\nfalse\n", drive))
@@ -363,8 +360,8 @@ func TestAccVM_cdromOfSeed(t *testing.T) {
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 	wantSeeds(t, target, "seeds", anySeed)
 
-	// The seed and the drives that hold it go in one apply: Terraform destroys
-	// the seed first, so that it is taken out of the drives.
+	// The seed and the drives that use it are removed in one apply. Terraform destroys the seed
+	// first, so it is ejected from the drives.
 	apply(config(seedUser, drive))
 	acctest.Must(t, workspace.Write(target.Provider()+
 		vmBlock("a", target, "acc-cdrom-a", "")+vmBlock("b", target, "acc-cdrom-b", `power = "stopped"`)))
@@ -373,7 +370,7 @@ func TestAccVM_cdromOfSeed(t *testing.T) {
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 }
 
-// TestAccVM_seedLeastPrivilege needs the two roles of the documentation.
+// TestAccVM_seedLeastPrivilege checks that the two documented roles are sufficient.
 func TestAccVM_seedLeastPrivilege(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
@@ -387,7 +384,7 @@ func TestAccVM_seedLeastPrivilege(t *testing.T) {
 	wantSeeds(t, target, "seeds", anySeed)
 }
 
-// TestAccVM_seedSecret keeps write-only parts out of state and plan.
+// TestAccVM_seedSecret checks that write-only attributes stay out of state and plan.
 func TestAccVM_seedSecret(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
@@ -422,7 +419,7 @@ func TestAccVM_seedSecret(t *testing.T) {
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 }
 
-// TestAccVM_seedFaults survives what goes wrong with the upload.
+// TestAccVM_seedFaults injects faults into the upload.
 func TestAccVM_seedFaults(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()

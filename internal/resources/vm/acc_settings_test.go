@@ -15,7 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 )
 
-// settingsConfig is a VM with further attributes.
+// settingsConfig configures a VM with additional attributes.
 func settingsConfig(target *acctest.Target, name, attributes string) string {
 	return target.Here(target.Provider() + fmt.Sprintf("resource \"proxmox_vm\" \"test\" {\n  name = %q\n  template = %d\n%s\n}\n", name, target.Template, attributes))
 }
@@ -46,8 +46,7 @@ const hardwareHCL = `
   network = { net0 = { rate_mbps = 10.5, queues = 2, trunks = ["10", "20-29"], mtu = 1400 } }
 `
 
-// TestAccVM_settings sets what a virtual machine has beside the usual, and takes
-// it away again.
+// TestAccVM_settings sets a VM's less common settings, and removes them again.
 func TestAccVM_settings(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -85,8 +84,8 @@ func TestAccVM_settings(t *testing.T) {
 	})
 }
 
-// TestAccVM_rootOnly: what PVE reserves to root is refused in the plan by name,
-// even to a token of root.
+// TestAccVM_rootOnly checks that the plan rejects root-only settings by name, even for a token of
+// root.
 func TestAccVM_rootOnly(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -108,8 +107,8 @@ func TestAccVM_rootOnly(t *testing.T) {
 	t.Cleanup(func() { acctest.Must(t, target.CheckGone(name)(nil)) })
 }
 
-// TestAccVM_disksWhileRunning adds, grows, moves, detaches and destroys disks of
-// a running VM: nothing waits, nothing restarts.
+// TestAccVM_disksWhileRunning adds, grows, moves, detaches and destroys disks of a running VM,
+// without pending changes or a restart.
 func TestAccVM_disksWhileRunning(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -148,7 +147,7 @@ func TestAccVM_disksWhileRunning(t *testing.T) {
 				ExpectError: regexp.MustCompile("scsi0 cannot be removed"),
 			},
 			{
-				// A volume that was detached is not destroyed with the VM unless asked for.
+				// A detached volume is destroyed with the VM only on request.
 				PreConfig: func() { target.ConfigureByHand(t, name, byhand.Params{"delete": "unused0"}) },
 				Config:    with(""),
 			},

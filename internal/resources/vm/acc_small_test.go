@@ -11,8 +11,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 )
 
-// TestAccVM_small: plan and state say what the configuration says, and what only
-// Proxmox VE can tell. It is README's first VM.
+// TestAccVM_small checks that plan and state contain only the configured values and those that only
+// Proxmox VE knows. It uses the README's first VM.
 func TestAccVM_small(t *testing.T) {
 	t.Parallel()
 	const mostLines, mostBytes = 28, 2600
@@ -20,7 +20,7 @@ func TestAccVM_small(t *testing.T) {
 	facts, workspace := target.Facts(t), target.Workspace(t)
 	config := func(name string, memory int) string {
 		return target.Provider() + vmBlock("test", target, name, fmt.Sprintf("memory = { mib = %d }\n disks = { %s = { size_gib = %d } }\n", memory, facts.BootDisk, facts.SizeGiB+1)) +
-			// Write-only attributes make no output sensitive.
+			// Write-only attributes do not make an output sensitive.
 			"output \"all\" { value = proxmox_vm.test }\n"
 	}
 	shown := func(config string) []string {
@@ -54,7 +54,7 @@ func TestAccVM_small(t *testing.T) {
 		t.Errorf("the state has %d bytes, more than %d: %s", compact.Len(), mostBytes, compact.String())
 	}
 
-	// A change shows itself, and what it makes wait.
+	// The plan shows only the change and what it leaves pending.
 	for name, change := range map[string]struct {
 		config string
 		shows  []string

@@ -15,8 +15,8 @@ import (
 
 const templateAddress = "proxmox_template.test"
 
-// golden is a template whose disk is a copy of the node's own template, and larger, in the
-// last five ids of the test.
+// golden configures a template in the test's last five VMIDs. Its disk is an enlarged copy of the
+// disk of the node's own template.
 func golden(t *testing.T, target *acctest.Target, name, body string) string {
 	t.Helper()
 	facts := target.Facts(t)
@@ -43,7 +43,8 @@ resource "proxmox_template" "test" {
 `, name, facts.Storage, disk, facts.SizeGiB+1, facts.Bridges[0], body)
 }
 
-// TestAccTemplate makes a template and a VM of it in one apply, whose agent answers.
+// TestAccTemplate creates a template and a clone of it in one apply, and waits for the clone's
+// agent.
 func TestAccTemplate(t *testing.T) {
 	t.Parallel()
 	acctest.EachVersion(t, func(t *testing.T, target *acctest.Target) {
@@ -68,8 +69,8 @@ resource "proxmox_vm" "test" {
 	}, pvelab.Options{Speed: fast})
 }
 
-// TestAccTemplate_killed kills the provider after every change that a creation makes: one
-// template is there in the end.
+// TestAccTemplate_killed kills the provider after each change of a create. In the end there is one
+// template.
 func TestAccTemplate_killed(t *testing.T) {
 	acctest.Long(t, "creates a template for every change that a create makes")
 	target := acctest.New(t, pvelab.Options{Speed: fast})
@@ -103,7 +104,7 @@ func TestAccTemplate_killed(t *testing.T) {
 	}
 }
 
-// TestAccTemplate_lostAnswer: one template is made where its answer is lost.
+// TestAccTemplate_lostAnswer checks that only one template is created if the response is lost.
 func TestAccTemplate_lostAnswer(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t, pvelab.Options{Speed: fast})

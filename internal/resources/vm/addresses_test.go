@@ -8,8 +8,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestAddressesAfterAnApply: those in the state are the ones that the VM has then: by
-// its agent, which tells of new ones after a restart, else by cloud-init or the seed.
+// TestAddressesAfterAnApply checks that the state has the VM's current addresses. They come from
+// its agent, which reports new ones after a restart, or else from cloud-init or the seed.
 func TestAddressesAfterAnApply(t *testing.T) {
 	t.Parallel()
 	static := func(address string) block { return block{"net0": block{"ipv4": block{"address": address + "/24"}}} }
@@ -43,11 +43,11 @@ func TestAddressesAfterAnApply(t *testing.T) {
 	}
 }
 
-// TestLateLease: wait_for = "addresses" waits for DHCP too.
+// TestLateLease checks that wait_for = "addresses" also waits for DHCP.
 func TestLateLease(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
-	d.lab.Faults().LateLeases(1500 * time.Second) // 1.5 s of the test's.
+	d.lab.Faults().LateLeases(1500 * time.Second) // In the test's real time.
 	given := config(block{"power": nil, "agent": block{"enabled": true}, "wait_for": "addresses", "timeouts": block{"create": "1m"}, "cloud_init": block{"interfaces": block{"net0": block{"ipv4": block{"method": "dhcp"}}}}})
 	protocol.Must(t, d.settles(t, given))
 	if has := fmt.Sprint(d.State.At(t, "addresses", "net0")["ipv4"]); has == "[]" || d.State["addresses_stale"] != false {
@@ -65,7 +65,7 @@ func with(a, b block) block {
 	return merged
 }
 
-// settles applies and wants no errors; warnings announce restarts.
+// settles applies and expects no errors. Warnings are allowed, because they announce restarts.
 func (d *device) settles(t *testing.T, config block) error {
 	t.Helper()
 	if diagnostics := d.try(t, config); len(diagnostics.Errors()) != 0 {

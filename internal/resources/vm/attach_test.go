@@ -8,8 +8,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestHostDevice passes a disk of the node through, changes its options, imports it and takes
-// it away. It never takes the place of a volume.
+// TestHostDevice passes a host disk through, changes its options, imports it and removes it. It
+// never replaces a volume.
 func TestHostDevice(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -45,7 +45,7 @@ func TestHostDevice(t *testing.T) {
 	want("")
 }
 
-// TestHostDeviceAlone boots a VM from a disk of the node, without any storage.
+// TestHostDeviceAlone boots a VM from a host disk, without any storage.
 func TestHostDeviceAlone(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "8.4")
@@ -61,7 +61,8 @@ func TestHostDeviceAlone(t *testing.T) {
 	}
 }
 
-// TestHostDeviceOfRoot: a token keeps what root has passed through, and cannot change it.
+// TestHostDeviceOfRoot checks that a token keeps a device that root passed through, but cannot
+// change it.
 func TestHostDeviceOfRoot(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -73,7 +74,7 @@ func TestHostDeviceOfRoot(t *testing.T) {
 	d.refused(t, config(block{"disks": block{"scsi1": block{"backup": false}}}), "scsi1 is a host device")
 }
 
-// TestHostDeviceAndRestore: a device of the node never comes from a backup.
+// TestHostDeviceAndRestore checks that a host device is never restored from a backup.
 func TestHostDeviceAndRestore(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")

@@ -9,9 +9,9 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// asked is what the CLI asks for each VM in a plan that changes nothing, with
-// three quarters more allocations than it takes. A walk of the plugin framework's
-// over the schema takes tens of thousands.
+// asked lists the calls that the CLI makes for each VM in a plan without changes. Each budget is
+// 75% above the actual allocations. One schema walk by the plugin framework takes tens of
+// thousands.
 var asked = map[string]protocol.Asked{
 	"validate": {Call: protocol.Round.Validate, Budget: 6_000},
 	"upgrade":  {Call: protocol.Round.Upgrade, Budget: 11_000},
@@ -19,12 +19,12 @@ var asked = map[string]protocol.Asked{
 	"plan":     {Call: protocol.Round.Plan, Budget: 19_000},
 }
 
-// TestAllocations bounds what a plan costs, which time on a busy machine does not
-// tell.
+// TestAllocations limits the cost of a plan by allocations, because timing is unreliable on a busy
+// machine.
 func TestAllocations(t *testing.T) { usual(t).CheckAllocations(t, asked) }
 
-// TestRefreshAsksTheAgentOnce holds the budget of a VM that runs with an agent:
-// two calls, beside the lists that all share.
+// TestRefreshAsksTheAgentOnce enforces the call budget of a running VM with an agent: two calls,
+// plus the shared lists.
 func TestRefreshAsksTheAgentOnce(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLabOf(t, pvelab.Options{Speed: fast}, provider.New("test")(), "full", protocol.Object{
@@ -59,10 +59,10 @@ func TestRefreshAsksTheAgentOnce(t *testing.T) {
 	}
 }
 
-// BenchmarkPlan measures what TestAllocations bounds.
+// BenchmarkPlan measures the calls that TestAllocations limits.
 func BenchmarkPlan(b *testing.B) { usual(b).Benchmark(b, asked) }
 
-// usual is the round of a VM as many have it.
+// usual returns the plan round of a typical VM.
 func usual(t testing.TB) protocol.Round {
 	t.Helper()
 	lab := protocol.NewLabOf(t, pvelab.Options{Speed: fast}, provider.New("test")(), "full", protocol.Object{

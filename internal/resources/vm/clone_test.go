@@ -10,7 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// template makes a template on pve1 by hand.
+// template manually creates a template on pve1.
 func (d *device) template(t *testing.T, vmid int, settings byhand.Params) {
 	t.Helper()
 	settings["name"] = "template"
@@ -18,8 +18,8 @@ func (d *device) template(t *testing.T, vmid int, settings byhand.Params) {
 	protocol.Must(t, d.lab.Hand.Task(t.Context(), "POST", fmt.Sprintf("/nodes/pve1/qemu/%d/template", vmid), nil))
 }
 
-// TestLinkedClone: a linked clone stands on its template, which cannot go meanwhile, and
-// may be on any node that sees their storage. Once its disk has moved it is a full one.
+// TestLinkedClone checks that a linked clone keeps its template from being deleted, and can be on
+// any node that has their storage. Moving its disk makes it a full clone.
 func TestLinkedClone(t *testing.T) {
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
@@ -50,8 +50,8 @@ func testLinkedClone(t *testing.T, d *device) {
 	protocol.Must(t, d.lab.Hand.Destroy(t.Context(), 9000))
 }
 
-// TestLinkedCloneStays: what stands on a disk of its node moves to no other, and is not
-// made there.
+// TestLinkedCloneStays checks that a linked clone of a local disk can be neither created on nor
+// migrated to another node.
 func TestLinkedCloneStays(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -65,7 +65,7 @@ func TestLinkedCloneStays(t *testing.T) {
 	d.refused(t, linked("pve2"), "Cannot migrate the VM from pve1 to pve2", "it is a linked clone", "local-zfs:base-9500-disk-0/vm-20000-disk-0")
 }
 
-// TestNoLinkedClone: LVM has no base images.
+// TestNoLinkedClone checks that a linked clone is rejected on LVM, which has no base images.
 func TestNoLinkedClone(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -75,12 +75,12 @@ func TestNoLinkedClone(t *testing.T) {
 	d.apply(t, config(block{"template": 9500}))
 }
 
-// TestCloneElsewhere: a template whose disks are on its node alone is cloned there, and the
-// VM migrated before its first start, with its disks to the storage that is wanted.
+// TestCloneElsewhere checks that a template with local disks is cloned on its own node. The VM is
+// then migrated before its first start, with its disks going to the configured storage.
 func TestCloneElsewhere(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		// local are settings of a template of its own.
+		// local are the settings of a template created for this case.
 		local   byhand.Params
 		storage any
 		disk    string
@@ -122,7 +122,7 @@ func TestCloneElsewhere(t *testing.T) {
 	}
 }
 
-// TestWhyCloneElsewhere: the plan names the storage that PVE does not clone from, or to.
+// TestWhyCloneElsewhere checks that the plan names the storage that prevents a direct clone.
 func TestWhyCloneElsewhere(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -142,7 +142,7 @@ func TestWhyCloneElsewhere(t *testing.T) {
 	}
 }
 
-// moreStorages are some that not every node has.
+// moreStorages adds storages that not every node has.
 func (d *device) moreStorages(t *testing.T) {
 	t.Helper()
 	for _, storage := range []byhand.Params{
@@ -157,7 +157,7 @@ func (d *device) moreStorages(t *testing.T) {
 	}
 }
 
-// TestNoCloneElsewhere: the plan names what PVE does not bring to another node.
+// TestNoCloneElsewhere checks that the plan names what PVE cannot copy to another node.
 func TestNoCloneElsewhere(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {

@@ -20,7 +20,7 @@ import (
 
 const uid = "0b9a9d5c-5f0e-4c0f-8f55-2f1d6b1c7a10"
 
-// documentOf is a resource as Terraform would hand it over.
+// documentOf returns a resource as Terraform would pass it.
 func documentOf(t *testing.T, values o) settings.Document {
 	t.Helper()
 	object, ok := resourceSchema(t).Schema.Type().(types.ObjectType)
@@ -34,7 +34,7 @@ func documentOf(t *testing.T, values o) settings.Document {
 	return d
 }
 
-// configured is a guest's configuration as the gate reads it.
+// configured110 returns the configuration of guest 110 as the gate reads it.
 func configured110(values map[string]string) *guestconfig.Config {
 	current := maps.Clone(values)
 	description, err := codec.JoinDescription(current["description"], codec.Marker{UID: uid, VMID: 110})
@@ -160,7 +160,7 @@ func TestUpdateSendsChangedKeysOnly(t *testing.T) {
 	}
 }
 
-// A pending change counts as the value: it is not written again.
+// A pending change counts as the current value, and is not written again.
 func TestUpdateKnowsPendingChanges(t *testing.T) {
 	t.Parallel()
 	config := configured110(guest)
@@ -175,8 +175,8 @@ func TestUpdateKnowsPendingChanges(t *testing.T) {
 	}
 }
 
-// A guest that is still to be started keeps "creating" in its marker: what takes
-// it off is the last call of all.
+// A guest that has not been started yet keeps "creating" in its marker. Only the very last call
+// removes it.
 func TestUpdateKeepsTheMarkerOfACreation(t *testing.T) {
 	t.Parallel()
 	config := configured110(guest)
@@ -205,7 +205,7 @@ func TestUpdateAddsTheCloudInitDrive(t *testing.T) {
 	}
 }
 
-// What is configured of a disk's size is what it grows to.
+// Disks grow only to a configured size.
 func TestSizes(t *testing.T) {
 	t.Parallel()
 	config := documentOf(t, o{"name": "web", "disks": o{"scsi0": o{"size_gib": 20}, "scsi1": o{"discard": true}}})

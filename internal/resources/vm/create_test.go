@@ -32,7 +32,7 @@ func TestCloneSpecInheritsTheDescription(t *testing.T) {
 	}
 }
 
-// TestDeviceOfNode: what keeps a clone on its template's node.
+// TestDeviceOfNode checks which devices keep a clone on its template's node.
 func TestDeviceOfNode(t *testing.T) {
 	t.Parallel()
 	for value, want := range map[string]string{

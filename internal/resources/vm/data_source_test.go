@@ -8,7 +8,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestDataSource tells what a VM's state leaves out, and of VMs that others made.
+// TestDataSource checks that the data source returns what a VM's state omits, and also reads
+// unmanaged VMs.
 func TestDataSource(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")

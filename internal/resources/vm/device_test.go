@@ -20,7 +20,7 @@ import (
 
 type block = protocol.Object
 
-// device is a VM on a lab of its own.
+// device is a VM with its own lab.
 type device struct {
 	*protocol.Resource
 	lab *protocol.Lab
@@ -34,16 +34,15 @@ func newDevice(t *testing.T, version string) *device {
 	return &device{lab.Manage(t, "proxmox_vm"), lab}
 }
 
-// config is a VM's configuration with some attributes; it is stopped unless they
-// say otherwise.
+// config returns a VM's configuration with the given attributes. power defaults to stopped.
 func config(attributes block) block {
 	all := block{"name": "device", "vmid": 20000, "template": 9000, "power": "stopped"}
 	maps.Copy(all, attributes)
 	return all
 }
 
-// apply applies a configuration, after which the plan has to be empty. It may tell of
-// what waits for the VM's next start.
+// apply applies a configuration, and expects an empty plan afterwards. Warnings about pending
+// changes are allowed.
 func (d *device) apply(t *testing.T, config block) {
 	t.Helper()
 	if d.State != nil {
@@ -65,8 +64,8 @@ func (d *device) apply(t *testing.T, config block) {
 	}
 }
 
-// wantSeen holds what an apply wrote into the state against what is found right
-// after it. Addresses that are stale were not asked for.
+// wantSeen compares the state that an apply wrote with a refresh right after it. It skips stale
+// addresses, which were not queried.
 func wantSeen(t *testing.T, applied, found block) {
 	t.Helper()
 	for _, name := range slices.Sorted(maps.Keys(found)) {
@@ -86,7 +85,7 @@ func (d *device) try(t *testing.T, config block) protocol.Diagnostics {
 	return append(diagnostics, plan.Apply(t)...)
 }
 
-// refused wants a plan that fails with the words.
+// refused expects a plan to fail with the given words.
 func (d *device) refused(t *testing.T, config block, words ...string) {
 	t.Helper()
 	plan, diagnostics := d.Plan(t, config)
@@ -101,7 +100,7 @@ func (d *device) refused(t *testing.T, config block, words ...string) {
 	}
 }
 
-// real is the guest's configuration over the API.
+// real reads the guest's configuration from the API.
 func (d *device) real(t *testing.T) map[string]string {
 	t.Helper()
 	vmid, _ := d.State["vmid"].(float64)
@@ -112,8 +111,7 @@ func (d *device) real(t *testing.T) map[string]string {
 	return real
 }
 
-// has holds the guest's configuration against what is wanted of it; "" is not
-// there.
+// has compares the guest's configuration with the expected values. "" means that the key is absent.
 func (d *device) has(t *testing.T, want map[string]string) {
 	t.Helper()
 	real := d.real(t)
@@ -129,7 +127,7 @@ func uuidOf(smbios string) string {
 	return uuid
 }
 
-// hardware is at least one setting of every kind, and PVE's keys for them.
+// hardware has at least one setting of every kind. hardwareKeys has PVE's keys for them.
 var hardware = block{
 	"os_type": "win11", "bios": "ovmf", "scsi_controller": "virtio-scsi-pci", "boot_order": []any{"scsi0", "net0"},
 	"hotplug": []any{}, "tablet": false, "keyboard": "de-ch", "local_time": true, "start_date": "2006-06-17T16:01:21",
@@ -189,7 +187,7 @@ var hardwareKeys = map[string]string{
 		"vendor=ACME,werror=enospc,wwn=0x5000c50015ea71aa",
 }
 
-// TestHardware sets everything, and takes it away again.
+// TestHardware sets everything, and removes it again.
 func TestHardware(t *testing.T) {
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
@@ -221,7 +219,7 @@ func TestHardware(t *testing.T) {
 	})
 }
 
-// TestSettingsOfNewerVersions: PVE 9 knows it, PVE 8 does not.
+// TestSettingsOfNewerVersions checks settings that PVE 9 supports and PVE 8 does not.
 func TestSettingsOfNewerVersions(t *testing.T) {
 	t.Parallel()
 	given := block{
@@ -244,7 +242,8 @@ func TestSettingsOfNewerVersions(t *testing.T) {
 	}
 }
 
-// TestMachineRefused: PVE refuses it when the guest has been made, the plan before.
+// TestMachineRefused checks that the plan rejects machine settings that PVE would reject only after
+// creating the guest.
 func TestMachineRefused(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -257,7 +256,7 @@ func TestMachineRefused(t *testing.T) {
 	} {
 		d.refused(t, config(block{"machine": refusal.machine}), refusal.word)
 	}
-	// What the template has is not known before the clone.
+	// The template's value is not known before the clone.
 	diagnostics := d.try(t, config(block{"machine": block{"aw_bits": 40}}))
 	if !strings.Contains(diagnostics.String(), "cannot set aw-bits if no vIOMMU is configured") {
 		t.Errorf("got %s", diagnostics)
@@ -267,8 +266,8 @@ func TestMachineRefused(t *testing.T) {
 	d.refused(t, config(block{"machine": block{"aw_bits": 40}}), "aw_bits needs a virtual IOMMU")
 }
 
-// TestRootOnly: each is refused in the plan, by name, except to root signed in
-// with its password.
+// TestRootOnly checks that the plan rejects each root-only setting by name, unless root is logged
+// in with its password.
 func TestRootOnly(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -313,7 +312,7 @@ func TestRootOnly(t *testing.T) {
 		"spice_enhancements": "foldersharing=1,videostreaming=filter", "amd-sev": "snp,allow-smt=0", "intel-tdx": "tdx,attestation=0,vsock-port=4051",
 	})
 
-	// A token may leave it all as it is, and take nothing of it away.
+	// A token can keep these settings, but cannot remove them.
 	owned.HandTo(lab.Server)
 	given["tags"] = []any{"a"}
 	owned.apply(t, config(given))
@@ -334,9 +333,8 @@ func TestRootOnly(t *testing.T) {
 	})
 }
 
-// TestConfiguredDefaultsAreWritten: a value is written although PVE would take it
-// anyway, so that it stays when somebody changes a default, or another tool
-// looks.
+// TestConfiguredDefaultsAreWritten checks that a value is written even if it is PVE's default, so
+// that it survives a change of the default and other tools can read it.
 func TestConfiguredDefaultsAreWritten(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")

@@ -2,7 +2,7 @@ package vm
 
 import "terraform-provider-proxmox/internal/resources/vm/vmsettings"
 
-// What the tests outside of the package see of it.
+// Exported for the external test package.
 var (
 	Table   = vmsettings.Table
 	Samples = samples

@@ -6,8 +6,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestFinalPlan: the CLI plans again once it knows the values of other resources, and
-// wants what it was promised before.
+// TestFinalPlan checks that the plan stays consistent when the CLI plans again with the values of
+// other resources known.
 func TestFinalPlan(t *testing.T) {
 	t.Parallel()
 	const unknown = protocol.Unknown

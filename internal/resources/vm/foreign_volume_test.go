@@ -10,7 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/provider"
 )
 
-// withForeignDisk is a stopped VM that has a disk of the unmanaged VM 100 in scsi1.
+// withForeignDisk creates a stopped VM that has a disk of the unmanaged VM 100 in scsi1.
 func withForeignDisk(t *testing.T, storage string) (d *device, volid string) {
 	t.Helper()
 	d = newDevice(t, "9.2")
@@ -31,7 +31,7 @@ func unmanagedDisk(t *testing.T, d *device, vmid int, storage string) string {
 	return volid
 }
 
-// volumeSize is the size of a volume on pve1, 0 where it does not exist.
+// volumeSize returns the size of a volume on pve1, or 0 if it does not exist.
 func (d *device) volumeSize(t *testing.T, volid string) int64 {
 	t.Helper()
 	storage, _, _ := strings.Cut(volid, ":")
@@ -152,7 +152,7 @@ func TestImportFromLinkedClone(t *testing.T) {
 	d.apply(t, block{"name": "copy", "node": "pve1", "vmid": 20000, "power": "stopped", "disks": block{"scsi0": block{"import_from": volid, "storage": "local-lvm"}}})
 }
 
-// backUp backs a VM on pve1 up, and returns the backup's volume id.
+// backUp backs up a VM on pve1, and returns the backup's volume ID.
 func (d *device) backUp(t *testing.T, vmid int) string {
 	t.Helper()
 	protocol.Must(t, d.lab.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/vzdump", byhand.Params{"vmid": vmid, "storage": "local"}))

@@ -11,8 +11,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestErrorsFoundInThePlan: what PVE would refuse once the VM is there, or when it starts, is
-// refused in the plan, where it is configured.
+// TestErrorsFoundInThePlan checks that the plan reports, at the right attribute, what PVE would
+// reject only after creating the VM or when starting it.
 func TestErrorsFoundInThePlan(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -55,8 +55,8 @@ func TestErrorsFoundInThePlan(t *testing.T) {
 	}
 }
 
-// TestSnippetThatIsNotSeen: PVE lists no snippet to a token without Datastore.Allocate,
-// and takes each that there is.
+// TestSnippetThatIsNotSeen checks that a token without Datastore.Allocate can use a snippet,
+// although PVE lists none to it.
 func TestSnippetThatIsNotSeen(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -69,8 +69,8 @@ func TestSnippetThatIsNotSeen(t *testing.T) {
 	}
 }
 
-// TestPlanWarnsOfPendingChanges: what a running VM takes over at its next start is said in the plan,
-// after the apply and as long as it waits; what it takes over at once is not.
+// TestPlanWarnsOfPendingChanges checks that changes that need a restart are reported in the plan,
+// after the apply and for as long as they are pending. Changes that apply immediately are not.
 func TestPlanWarnsOfPendingChanges(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -100,8 +100,8 @@ func TestPlanWarnsOfPendingChanges(t *testing.T) {
 	}
 }
 
-// TestDiskInAnotherSlot: a disk's data do not follow its settings to another slot, and
-// the plan says so; they are never destroyed by it.
+// TestDiskInAnotherSlot checks that the plan warns that a disk's data does not follow its settings
+// to another slot. Such a change never destroys the data.
 func TestDiskInAnotherSlot(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -118,8 +118,8 @@ func TestDiskInAnotherSlot(t *testing.T) {
 	diagnostics.Warnings().Says(t, "scsi2 will be new", "scsi1 (local-lvm:vm-20000-disk-0) is detached and keeps its data", "attach")
 }
 
-// TestSeedBesideImage: an image that is configured where a seed would go by itself has
-// the seed go elsewhere, in a new VM and in one that has its seed there.
+// TestSeedBesideImage checks that the seed takes another slot if an image is configured in its
+// default slot, both in a new VM and in one whose seed is already there.
 func TestSeedBesideImage(t *testing.T) {
 	t.Parallel()
 	for name, before := range map[string]block{"new": nil, "changed": {}} {
@@ -145,8 +145,8 @@ func TestSeedBesideImage(t *testing.T) {
 	}
 }
 
-// TestTemplateWithoutDisks: a clone that makes no volumes goes to any node, whatever
-// storage the provider has for others.
+// TestTemplateWithoutDisks checks that a clone without volumes can go to any node, whatever the
+// provider's default storage.
 func TestTemplateWithoutDisks(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLabOf(t, pvelab.Options{Speed: 1000}, provider.New("test")(), "full", block{
@@ -161,8 +161,8 @@ func TestTemplateWithoutDisks(t *testing.T) {
 	}
 }
 
-// TestVMIDTakenByAnotherGuest: an id that another guest of Terraform's has may be free by the time
-// that it is needed, and the plan says that it is not yet.
+// TestVMIDTakenByAnotherGuest checks that the plan only warns if another managed guest has the
+// VMID, which may be free by the time it is needed.
 func TestVMIDTakenByAnotherGuest(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -171,8 +171,8 @@ func TestVMIDTakenByAnotherGuest(t *testing.T) {
 	diagnostics.Warnings().Says(t, "vmid 20000 is still in use", "Terraform created it")
 }
 
-// TestHighVMID: ids are given out above the highest one in use, so that one near the end of
-// the range leaves few.
+// TestHighVMID checks the warning for a VMID near the end of the range. VMIDs are allocated above
+// the highest one in use, so it leaves few.
 func TestHighVMID(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -191,8 +191,8 @@ func TestHighVMID(t *testing.T) {
 	}
 }
 
-// TestImportedBootOrder: PVE changes the boot order with the drives, and the state of an
-// imported VM says so at once.
+// TestImportedBootOrder checks that the state of an imported VM immediately reflects the boot
+// order, which PVE changes with the drives.
 func TestImportedBootOrder(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")

@@ -7,7 +7,7 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
-// checked is the table as PVE's API and the guide are held against it.
+// checked is the settings table, set up for comparison with PVE's API and the guide.
 var checked = tables.Table{
 	Group: vmsettings.Table, Kind: "VM", API: "qemu", Guide: "vm-settings.md", Head: guideHead,
 	Otherwise: map[string]string{"vmid": "vmid", "node": "node", "pool": "pool", "storage": "storage", "cipassword": "cloud_init.password_wo", "ha-managed": "ha"},
@@ -28,7 +28,7 @@ var checked = tables.Table{
 		".cyls": "the geometry of old disks, which PVE 9 has dropped", ".heads": "the geometry of old disks", ".secs": "the geometry of old disks", ".trans": "the geometry of old disks",
 		".bps": "the same bound as `mbps`, in bytes", ".bps_rd": "the same bound as `mbps_rd`, in bytes", ".bps_wr": "the same bound as `mbps_wr`, in bytes",
 	},
-	// PVE's function check_vm_modify_config_perm in PVE::API2::Qemu lists the keys under no
+	// The function check_vm_modify_config_perm in PVE::API2::Qemu assigns these keys to no
 	// privilege.
 	Root: []string{
 		"affinity", "amd-sev", "arch", "args", "hookscript", "hugepages", "intel-tdx", "ivshmem", "keephugepages", "parallel[n]", "spice_enhancements",

@@ -9,8 +9,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestHAAndReplication goes through both without a CLI: they come with the VM, change, are
-// mended and read, and go with it.
+// TestHAAndReplication covers both without a CLI: they are created with the VM, updated, corrected
+// after drift, read, and deleted with the VM.
 func TestHAAndReplication(t *testing.T) {
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
@@ -54,7 +54,8 @@ func TestHAAndReplication(t *testing.T) {
 	})
 }
 
-// TestHAGroup: before PVE 9 a group says where HA has a VM run, and the plan where that is.
+// TestHAGroup checks that the plan names the node that an HA group selects. Groups decide HA
+// placement before PVE 9.
 func TestHAGroup(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "8.4")

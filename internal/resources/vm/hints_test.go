@@ -2,8 +2,8 @@ package vm_test
 
 import "testing"
 
-// TestOthersSpellings: what other providers write for nothing, or for a way to get an
-// address, is refused with what to write instead.
+// TestOthersSpellings checks that other providers' notations for "none" or for an address method
+// are rejected with the correct spelling.
 func TestOthersSpellings(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")

@@ -12,7 +12,7 @@ import (
 
 const regenerate = "PUT /nodes/{node}/qemu/{vmid}/cloudinit"
 
-// addressed is a running VM with a static address from cloud-init.
+// addressed configures a running VM with a static address from cloud-init.
 func addressed(address string) block {
 	ipv4 := block{"ipv4": block{"address": address + "/24"}}
 	return config(block{
@@ -21,8 +21,8 @@ func addressed(address string) block {
 	})
 }
 
-// reboots resets the guest by hand, for which PVE makes no new image, and wants
-// it to come up with an address.
+// reboots manually resets the guest, which does not make PVE regenerate the image, and expects it
+// to come up with the given address.
 func (d *device) reboots(t *testing.T, address string) {
 	t.Helper()
 	protocol.Must(t, d.lab.Hand.Power(t.Context(), 20000, "reset"))
@@ -40,8 +40,8 @@ func (d *device) reboots(t *testing.T, address string) {
 	}
 }
 
-// TestCloudInitOfARunningVM: the drive is made anew in place, so that a guest
-// which reboots by itself reads what is configured; nothing is restarted.
+// TestCloudInitOfARunningVM checks that the drive is regenerated without a restart, so that a guest
+// that reboots itself reads the configured values.
 func TestCloudInitOfARunningVM(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -64,8 +64,8 @@ func TestCloudInitOfARunningVM(t *testing.T) {
 	}
 }
 
-// TestCloudInitImageIsMadeOnlyWhereItHelps: PVE makes it at each start, and it
-// holds nothing of most settings.
+// TestCloudInitImageIsMadeOnlyWhereItHelps checks that the image is regenerated only when needed.
+// PVE generates it at each start, and most settings do not affect it.
 func TestCloudInitImageIsMadeOnlyWhereItHelps(t *testing.T) {
 	t.Parallel()
 	with := func(power any, user string, more block) block {
@@ -98,8 +98,8 @@ func TestCloudInitImageIsMadeOnlyWhereItHelps(t *testing.T) {
 	}
 }
 
-// TestCloudInitWithoutThePrivilege: VM.Config.Network is enough to change what is
-// in the image, and not to make it anew, which is said and fails nothing.
+// TestCloudInitWithoutThePrivilege uses VM.Config.Network, which allows changing the image's
+// settings but not regenerating it. That causes a warning, not an error.
 func TestCloudInitWithoutThePrivilege(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")

@@ -82,7 +82,7 @@ func TestImportedCloudInitThatIsNotConfigured(t *testing.T) {
 	vm.apply(t, config(nil))
 	vm.has(t, map[string]string{"ciuser": "ops"})
 
-	vm.State["cloud_init"] = cloudInit // As release 0bfcfaf kept it.
+	vm.State["cloud_init"] = cloudInit // As release 0bfcfaf stored it.
 	vm.Forget(t)
 	vm.WantEmpty(t, config(nil))
 }

@@ -12,9 +12,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestSeedMovesAlong: PVE moves no VM that has an image of its node. The VM's own
-// seed is taken out, and made anew where the VM goes; an image of others is for its
-// user to take out.
+// TestSeedMovesAlong checks that a VM's own seed is ejected and recreated on the target node,
+// because PVE does not migrate a VM with a local image. The user has to eject any other image.
 func TestSeedMovesAlong(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -49,7 +48,7 @@ func TestSeedMovesAlong(t *testing.T) {
 	if protocol.Must(t, err); len(images) != 1 || images[0].VolID != volid {
 		t.Errorf("pve2 has %v", images)
 	}
-	wantImages(t, d.lab, "seeds:iso/other.iso") // Nothing is left where it was.
+	wantImages(t, d.lab, "seeds:iso/other.iso") // Nothing is left on the source node.
 	d.apply(t, at("pve2"))
 	if diagnostics := destroy(t, d.Resource).Errors(); len(diagnostics) != 0 {
 		t.Error(diagnostics)
@@ -57,7 +56,7 @@ func TestSeedMovesAlong(t *testing.T) {
 	wantImages(t, d.lab, "seeds:iso/other.iso")
 }
 
-// TestMoveByHA: HA takes a migration as a request, and the apply waits until it has
+// TestMoveByHA checks that the apply waits until HA, which treats a migration as a request, has
 // moved the VM.
 func TestMoveByHA(t *testing.T) {
 	t.Parallel()
@@ -76,8 +75,9 @@ func TestMoveByHA(t *testing.T) {
 	}
 }
 
-// TestMoveAgainstHA: a node that HA's rules forbid the VM is refused in the plan, as PVE
-// moves it there and HA moves it back. A disabled rule, or a preference, binds nobody.
+// TestMoveAgainstHA checks that the plan rejects a node that HA's rules forbid, because PVE would
+// move the VM there and HA would move it back. A disabled rule or a preference does not restrict
+// the node.
 func TestMoveAgainstHA(t *testing.T) {
 	t.Parallel()
 	for version, binds := range map[string]func(d *device, strict int){
@@ -110,8 +110,8 @@ func TestMoveAgainstHA(t *testing.T) {
 	}
 }
 
-// TestPowerByHA: HA takes a stop and a start as a request, and the apply waits until
-// the VM has the power.
+// TestPowerByHA checks that the apply waits for the power state, because HA treats a stop or a
+// start as a request.
 func TestPowerByHA(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -130,8 +130,8 @@ func TestPowerByHA(t *testing.T) {
 	}
 }
 
-// TestMoveOfALockedVM: a VM that somebody else migrates is locked meanwhile. That stops
-// no plan, which is about other resources too.
+// TestMoveOfALockedVM checks that a VM that is locked by someone else's migration does not fail the
+// plan, which covers other resources too.
 func TestMoveOfALockedVM(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")

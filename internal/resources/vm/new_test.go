@@ -12,15 +12,15 @@ import (
 
 const image = "local:import/debian-13-genericcloud-amd64.qcow2" // Its disk has 3 GiB.
 
-// fresh is a VM without a template, on pve1.
+// fresh configures a VM without a template, on pve1.
 func fresh(attributes block) block {
 	all := config(attributes)
 	all["template"], all["node"] = nil, "pve1"
 	return all
 }
 
-// TestNewFromImage: the disk is a copy of the image, as large as configured, and the VM
-// boots from it.
+// TestNewFromImage checks that the disk is a copy of the image with the configured size, and that
+// the VM boots from it.
 func TestNewFromImage(t *testing.T) {
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
@@ -49,7 +49,8 @@ func TestNewFromImage(t *testing.T) {
 	})
 }
 
-// TestNewWindows: a machine that is installed from a medium, with all that Windows wants.
+// TestNewWindows creates a VM that is installed from an ISO image, with everything that Windows
+// requires.
 func TestNewWindows(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -69,15 +70,15 @@ func TestNewWindows(t *testing.T) {
 		"tpmstate0": "local-lvm:vm-20000-disk-2,size=4M,version=v2.0", "boot": "order=ide0;scsi0", "machine": "pc-q35-10.0+pve1",
 		"ide0": "local:iso/windows.iso,media=cdrom,size=7", "scsihw": "virtio-scsi-pci",
 	})
-	// Once it is installed the media go.
+	// After the installation the images are removed.
 	delete(windows, "cdrom")
 	delete(windows, "boot_order")
 	d.apply(t, windows)
 	d.has(t, map[string]string{"ide0": "", "ide1": "", "machine": "pc-q35-10.0+pve1"})
 }
 
-// TestDiskFromImage: a disk of a VM that there is may be a copy of an image, too, and of
-// another VM's disk.
+// TestDiskFromImage adds disks to an existing VM that are copies of an image and of another VM's
+// disk.
 func TestDiskFromImage(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -89,7 +90,7 @@ func TestDiskFromImage(t *testing.T) {
 	d.apply(t, config(block{"disks": disks}))
 	d.has(t, map[string]string{"scsi1": "local-lvm:vm-20000-disk-0,backup=0,size=5G", "scsi2": "shared-nfs:20000/vm-20000-disk-1.raw,size=3G"})
 
-	// It says nothing any more once it is left out.
+	// Removing import_from has no effect.
 	disks["scsi2"] = block{}
 	d.apply(t, config(block{"disks": disks}))
 	disks["scsi1"].(block)["import_from"] = "local:import/other.qcow2"
@@ -99,7 +100,7 @@ func TestDiskFromImage(t *testing.T) {
 	}
 }
 
-// TestNewRefused is what can be known without a template before anything is made.
+// TestNewRefused covers the errors that can be detected before a VM without a template is created.
 func TestNewRefused(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -129,7 +130,7 @@ func TestNewRefused(t *testing.T) {
 	}
 }
 
-// TestNewWithoutSystem: a VM that boots from the network is created without a warning.
+// TestNewWithoutSystem checks that a VM that boots from the network is created without a warning.
 func TestNewWithoutSystem(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -153,7 +154,8 @@ func TestNewWithoutSystem(t *testing.T) {
 	}
 }
 
-// TestNewInPool: PVE asks for the right to tags when the VM is in no pool yet.
+// TestNewInPool creates a tagged VM in a pool. PVE checks the privilege for tags before the VM is
+// in the pool.
 func TestNewInPool(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")

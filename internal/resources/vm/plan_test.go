@@ -15,13 +15,13 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// has is what the guest has in PVE's configuration.
+// has is the guest's configuration in PVE.
 var has = map[string]string{
 	"name": "web", "memory": "512", "smbios1": "uuid=0b9a9d5c-5f0e-4c0f-8f55-2f1d6b1c7a11", "scsi0": "local-lvm:vm-20001-disk-0,size=4G", "scsi5": "local-lvm:vm-20001-disk-1,size=2G",
 	"net0": "virtio=BC:24:11:00:00:01,bridge=vmbr0", "ide2": "none,media=cdrom",
 }
 
-// finished is the state of a guest that was made and is stopped.
+// finished returns the state of a fully created, stopped guest.
 func finished(changes o) o {
 	state := o{
 		"name": "web", "node": "pve1", "vmid": 20001, "uid": uid, "template": 9000, "power": "stopped",
@@ -36,14 +36,14 @@ func finished(changes o) o {
 	return state
 }
 
-// imports makes the guest one that was imported: its state holds all that it has.
+// imports marks the guest as imported, so its state contains all its settings.
 func imports(d *vmDraft) {
 	d.Imported = true
 	d.State.Put(d.Has)
 	d.State.Values["template"] = types.Int64Value(0)
 }
 
-// drafted makes a plan without a cluster.
+// drafted computes a plan without a cluster.
 func drafted(t *testing.T, config, state o, change func(*vmDraft)) (*vmDraft, diag.Diagnostics) {
 	t.Helper()
 	var diags diag.Diagnostics
@@ -61,7 +61,7 @@ func drafted(t *testing.T, config, state o, change func(*vmDraft)) (*vmDraft, di
 	return d, diags
 }
 
-// changed names what a plan changes, and how, but for the provider's own notes.
+// changed returns the values that a plan changes, except the provider's bookkeeping.
 func changed(t *testing.T, d *vmDraft) o {
 	t.Helper()
 	result := o{}
@@ -73,8 +73,8 @@ func changed(t *testing.T, d *vmDraft) o {
 	return result
 }
 
-// devicesBut are the devices of the guest in state, some of them known after apply. A
-// map that is unknown as a whole shows as if every device went.
+// devicesBut returns the guest's devices in the state, with the given ones unknown. A map that is
+// unknown as a whole would look as if every device were removed.
 func devicesBut(changed ...string) o {
 	devices := o{"scsi0": has["scsi0"], "scsi5": has["scsi5"], "net0": has["net0"], "ide2": has["ide2"]}
 	for _, slot := range changed {
@@ -272,7 +272,7 @@ func TestDraftRefuses(t *testing.T) {
 	}
 }
 
-// A restart is announced where it may happen, and happens only there.
+// A restart is announced if it may happen, and happens only if announced.
 func TestDraftAnnouncesRestarts(t *testing.T) {
 	t.Parallel()
 	running := func(changes o) o {
@@ -312,7 +312,7 @@ func TestDraftAnnouncesRestarts(t *testing.T) {
 	}
 }
 
-// Unknown values are planned as they are, and nothing is concluded from them.
+// Unknown values are planned as they are, and no check depends on them.
 func TestDraftToleratesUnknown(t *testing.T) {
 	t.Parallel()
 	config := o{

@@ -11,8 +11,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestPoolMoves: another pool moves the VM in place, also back where somebody else has
-// moved it; without one it stays where it is.
+// TestPoolMoves checks that changing pool moves the VM in place, and moves it back after drift.
+// Without pool, the VM stays where it is.
 func TestPoolMoves(t *testing.T) {
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
@@ -64,8 +64,8 @@ func TestPoolMoves(t *testing.T) {
 	})
 }
 
-// TestPoolOfTheSameRun: a VM is planned in a pool that the same run makes, and in no other
-// that is not there.
+// TestPoolOfTheSameRun checks that the plan accepts a pool that the same run creates, and rejects
+// any other missing pool.
 func TestPoolOfTheSameRun(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -93,7 +93,7 @@ func TestPoolOfTheSameRun(t *testing.T) {
 	}
 }
 
-// TestPoolMoveNeeds: PVE asks for rights on both pools, and the plan does before.
+// TestPoolMoveNeeds checks that the plan verifies the privileges that PVE requires on both pools.
 func TestPoolMoveNeeds(t *testing.T) {
 	t.Parallel()
 	const guest = "VM.Allocate VM.Audit VM.Config.Options VM.PowerMgmt "

@@ -20,13 +20,12 @@ var (
 	seed  = flag.Uint64("seed", 0, "the only seed that TestProperty tries; 0 is many")
 )
 
-// workers is how many VMs are made at once: most of the time goes by waiting for
-// tasks.
+// workers is the number of VMs created concurrently. Most of the time is spent waiting for tasks.
 const workers = 8
 
-// TestProperty makes VMs of random configurations and changes them into others:
-// after each apply the plan is empty, and PVE's API shows what is configured. A
-// failing seed can be tried again with -seed.
+// TestProperty creates VMs from random configurations and updates them to others. After each apply
+// the plan must be empty, and PVE's API must show the configured values. Rerun a failing seed with
+// -seed.
 func TestProperty(t *testing.T) {
 	t.Parallel()
 	count := *cases
@@ -105,7 +104,7 @@ func tryRandom(t *testing.T, lab *protocol.Lab, version string, seed uint64) {
 	}
 }
 
-// object is a configuration as the protocol's tests write it.
+// object converts a configuration to the protocol tests' type.
 func object(of map[string]any) protocol.Object {
 	converted := protocol.Object{}
 	for name, each := range of {

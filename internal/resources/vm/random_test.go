@@ -20,21 +20,21 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
-// Random makes configurations up from the table of settings: each setting has
-// a fair chance to be configured, with a value that PVE accepts.
+// Random generates configurations from the settings table. Each setting has a fair chance of being
+// configured, with a value that PVE accepts.
 type Random struct {
 	*rand.Rand
 
-	// Version is PVE's. Running guests are not given what they could not start with.
+	// Version is PVE's version. Running guests get no settings that would keep them from starting.
 	Version proxmox.Version
 	Running bool
 }
 
-// chance is how often a setting is configured.
+// chance is the probability that a setting is configured.
 const chance = 0.3
 
-// samples are values of settings whose form does not tell which there are, by
-// path without slots.
+// samples has values for settings whose form does not determine the valid values, by path without
+// slots.
 var samples = map[string][]any{
 	"description": {"", "words", "first\n\n- second", "trailing \n", "# heading: ünïcode"},
 	"tags":        {[]string{}, []string{"web"}, []string{"prod", "web"}},
@@ -64,13 +64,13 @@ var samples = map[string][]any{
 	"cloud_init.dns.servers": {[]string{"10.0.0.1"}, []string{"10.0.0.1", "2001:db8::1"}}, "cloud_init.dns.domain": {"example.com"},
 }
 
-// sshKey is a public key whose bytes are all the same.
+// sshKey returns a public key whose bytes are all the same.
 func sshKey(of byte) string {
 	raw := append([]byte("\x00\x00\x00\x0bssh-ed25519\x00\x00\x00\x20"), bytes.Repeat([]byte{of}, 32)...)
 	return "ssh-ed25519 " + base64.StdEncoding.EncodeToString(raw)
 }
 
-// slotsOf are the slots that devices are made up in.
+// slotsOf lists the slots that devices are generated in.
 var slotsOf = map[string][]string{
 	"disks": {"scsi1", "scsi7", "virtio1", "sata2", "ide1"}, "network": {"net1", "net3"}, "serial": {"serial1", "serial3"},
 	"usb": {"usb0", "usb3"}, "pci": {"hostpci0", "hostpci2"}, "virtiofs": {"virtiofs0"}, "cdrom": {"ide3", "sata5"}, "numa_nodes": {"numa0"},
@@ -78,14 +78,13 @@ var slotsOf = map[string][]string{
 
 var anySlot = regexp.MustCompile(`^(net|serial|usb|hostpci|virtiofs|numa)\d+$`)
 
-// needsVolume is never made up: it takes a proxmox_volume, whose tests cover it.
+// needsVolume is never generated, because it needs a proxmox_volume, whose tests cover it.
 const needsVolume = "disks." + vmsettings.HeldName
 
-// handmade settings are made up by the functions below.
+// handmade lists the settings that the functions below generate.
 var handmade = []string{needsVolume, "name", "boot_order", "cloud_init.interfaces", "cloud_init.password_wo"}
 
-// Config makes a configuration up. before is the one that it follows, nil for
-// the first.
+// Config generates a configuration. before is the previous one, or nil for the first.
 func (r *Random) Config(before o) o {
 	config := r.object(vmsettings.Table, "", before)
 	config["name"] = "random"
@@ -123,7 +122,7 @@ func (r *Random) object(g *settings.Group, at string, before o) o {
 		}
 		if !r.likely() {
 			if r.likely() && sub.Device == "" {
-				made[sub.Name] = o{} // It says as much as nothing.
+				made[sub.Name] = o{} // Equivalent to omitting it.
 			}
 			continue
 		}
@@ -143,15 +142,15 @@ func (r *Random) object(g *settings.Group, at string, before o) o {
 	return made
 }
 
-// isRoots reports whether a device is root's whole.
+// isRoots reports whether only root can configure a device at all.
 func isRoots(g *settings.Group) bool {
 	return slices.ContainsFunc(g.Settings, func(s settings.Setting) bool {
 		return s.Source == settings.Required && s.Root != nil
 	})
 }
 
-// madeUp reports whether structural settings are made up as others are: those of
-// disks are made by hand.
+// madeUp reports whether a device's structural settings are generated like any other. Those of
+// disks have their own generator.
 func madeUp(at string) bool { return at == "efi_disk." || at == "tpm." }
 
 func (r *Random) value(f settings.Form, at string) any {
@@ -183,7 +182,8 @@ func (r *Random) value(f settings.Form, at string) any {
 	panic("no sample for " + at)
 }
 
-// disks are some new disks and, often, the boot disk, which grow and move.
+// disks generates some new disks, and often the boot disk. They grow and move between
+// configurations.
 func (r *Random) disks(before o) o {
 	held, _ := before["disks"].(o)
 	disks := o{}
@@ -224,7 +224,7 @@ func (r *Random) disks(before o) o {
 	return disks
 }
 
-// bound makes bounds agree.
+// bound makes a disk's I/O limits consistent.
 func bound(limits o) {
 	for _, kind := range limitKinds {
 		for _, subject := range limitSubjects {
@@ -256,7 +256,7 @@ func (r *Random) nics(before o) o {
 	return nics
 }
 
-// reconcile takes out what PVE or the guest could not bear together.
+// reconcile removes combinations that PVE or the guest does not support.
 func (r *Random) reconcile(config, before o) {
 	if cpu, ok := config["cpu"].(o); ok {
 		delete(cpu, "vcpus")
@@ -286,7 +286,7 @@ func (r *Random) reconcile(config, before o) {
 		}
 	}
 	if efi, _ := config["efi_disk"].(o); efi["format"] != nil && efi["storage"] != "shared-nfs" {
-		efi["format"] = "raw" // It may be on LVM, which has no other.
+		efi["format"] = "raw" // It may be on LVM, which supports no other format.
 	}
 	for name, kept := range map[string][]string{"efi_disk": {"type", "pre_enrolled_keys"}, "tpm": {"version"}} {
 		device, _ := config[name].(o)
@@ -307,14 +307,14 @@ func (r *Random) reconcile(config, before o) {
 		}
 	}
 	if cloudInit, ok := config["cloud_init"].(o); ok && r.Running {
-		delete(cloudInit, "custom") // There are no such snippets.
+		delete(cloudInit, "custom") // These snippets do not exist.
 	}
 	if config["protection"] == true && before["protection"] == true {
 		delete(config, "protection")
 	}
 }
 
-// reconcileMachine has a virtual IOMMU only where it fits.
+// reconcileMachine keeps a virtual IOMMU only where it is valid.
 func reconcileMachine(machine o) {
 	if machine["viommu"] == nil {
 		delete(machine, "aw_bits")
@@ -345,16 +345,16 @@ func (r *Random) interfaces(nics o) o {
 	return made
 }
 
-// Differences tells where a guest's configuration, as PVE's API shows it, is
-// not what is configured: configured values that are not there, and values of
-// the configuration before that are no longer configured and not PVE's default.
+// Differences lists how a guest's configuration in PVE's API differs from the configured one:
+// configured values that are missing, and previously configured values that were not reset to PVE's
+// default.
 func Differences(t *testing.T, config, before o, real map[string]string) []string {
 	t.Helper()
 	real = maps.Clone(real)
 	real["description"] = codec.SplitDescription(real["description"])
 	r := &settings.Reader{Values: real, Purpose: settings.Importing}
 	read := maps.Clone(settings.Fields(r.Object(vmsettings.Table, "", nil)))
-	read[vmsettings.CDROMGroup.Name] = r.SlotsOf(vmsettings.CDROMGroup, nil) // An import leaves them out.
+	read[vmsettings.CDROMGroup.Name] = r.SlotsOf(vmsettings.CDROMGroup, nil) // An import omits them.
 	must(t, r.Err())
 	found := vmsettings.Table.Object(read)
 	given := value(t, vmsettings.Table.Typ(), config)
@@ -387,7 +387,7 @@ func same(s *settings.Setting, want, got attr.Value) bool {
 	return s.Form.Same(want, got)
 }
 
-// leftSlots are devices that are no longer configured and still there.
+// leftSlots returns the devices that are no longer configured but still exist.
 func leftSlots(config, before o, real map[string]string) []string {
 	var left []string
 	for _, g := range vmsettings.Table.Groups {
@@ -408,7 +408,8 @@ func leftSlots(config, before o, real map[string]string) []string {
 	return left
 }
 
-// TestRandomKnowsEverySetting: a setting without a sample would never be tried.
+// TestRandomKnowsEverySetting checks that every setting is generated, because one without a sample
+// would never be tested.
 func TestRandomKnowsEverySetting(t *testing.T) {
 	t.Parallel()
 	r := &Random{Rand: rand.New(rand.NewPCG(1, 1)), Version: proxmox.Version{Major: 9, Minor: 2}}
