@@ -10,7 +10,7 @@ import (
 
 const debianTemplate = "local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"
 
-// storageAdmin drives a default lab that has a storage of each type, by [Lab.Do].
+// storageAdmin uses [Lab.Do] to drive a default lab that has a storage of each type.
 type storageAdmin struct {
 	*Lab
 
@@ -30,8 +30,8 @@ func newStorageAdmin(t *testing.T, version string) storageAdmin {
 	return storageAdmin{serving(t, l), t}
 }
 
-// try makes a call such as "POST qemu/100/config a=1&b=2"; a path without a slash in front
-// is one of pve1.
+// try sends a call such as "POST qemu/100/config a=1&b=2". A path without a leading slash is
+// relative to node pve1.
 func (a storageAdmin) try(call string) (any, error) {
 	fields := append(strings.SplitN(call, " ", 3), "")
 	params := map[string]string{}
@@ -57,7 +57,7 @@ func (a storageAdmin) must(calls ...string) (data any) {
 	return data
 }
 
-// refuses wants a call to fail with a text in its error or in its task's log.
+// refuses checks that a call fails with text in its error or its task's log.
 func (a storageAdmin) refuses(call, text string) {
 	a.t.Helper()
 	if _, err := a.try(call); err == nil || !strings.Contains(err.Error()+a.lastLog(), text) {
@@ -76,7 +76,7 @@ func (a storageAdmin) lastLog() string {
 	return strings.Join(last.log, "\n")
 }
 
-// wantLine compares a line of a guest's configuration.
+// wantLine checks a line of a guest's configuration.
 func (a storageAdmin) wantLine(vmid int, key, want string) {
 	a.t.Helper()
 	a.locked(func() {

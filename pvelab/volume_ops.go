@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// freeVolume removes a volume; an absent one is no error, as in PVE.
+// freeVolume removes a volume. As in PVE, a missing volume is not an error.
 func (l *Lab) freeVolume(node, volid string) error {
 	name, err := l.parseVolume(volid)
 	if err != nil {
@@ -33,7 +33,7 @@ func (l *Lab) freeVolume(node, volid string) error {
 	return nil
 }
 
-// freeLogged is freeVolume in a task, which tells of a file that is gone already.
+// freeLogged is freeVolume for a task. It logs a file that is already gone.
 func (l *Lab) freeLogged(node, volid string, log logger) error {
 	if name, err := l.parseVolume(volid); err == nil {
 		if s := l.storages[name.storageID]; s.path != "" && s.at(node)[volid] == nil {
@@ -84,7 +84,8 @@ func (l *Lab) baseInUse(volid string) bool {
 	return false
 }
 
-// makeBase renames vm-… to base-… and ZFS's subvol-… to basevol-…, which linked clones can build upon.
+// makeBase turns a volume into a base for linked clones, by renaming vm-… to base-… and ZFS's
+// subvol-… to basevol-….
 func (l *Lab) makeBase(node, volid string) (*volume, error) {
 	v, err := l.volume(node, volid)
 	if err != nil {
@@ -101,7 +102,7 @@ func (l *Lab) makeBase(node, volid string) (*volume, error) {
 	return l.moveTo(node, v, strings.TrimSuffix(v.name, v.file)+prefix+rest)
 }
 
-// moveTo gives a volume another name on its storage.
+// moveTo renames a volume within its storage.
 func (l *Lab) moveTo(node string, v *volume, name string) (*volume, error) {
 	parsed, err := v.storage.parse(name)
 	if err != nil {
@@ -117,7 +118,7 @@ func (l *Lab) moveTo(node string, v *volume, name string) (*volume, error) {
 	return v, nil
 }
 
-// cloneVolume makes a linked clone of a base volume for a guest.
+// cloneVolume creates a linked clone of a base volume for a guest.
 func (l *Lab) cloneVolume(node, baseVolid string, vmid int) (*volume, error) {
 	base, err := l.volume(node, baseVolid)
 	if err != nil {
@@ -154,7 +155,7 @@ func (l *Lab) cloneVolume(node, baseVolid string, vmid int) (*volume, error) {
 	return v, nil
 }
 
-// renameVolume hands a volume to another guest under the next free name there.
+// renameVolume reassigns a volume to another guest, under that guest's next free name.
 func (l *Lab) renameVolume(node, volid string, vmid int) (*volume, error) {
 	v, err := l.volume(node, volid)
 	if err != nil {
@@ -171,8 +172,8 @@ func (l *Lab) renameVolume(node, volid string, vmid int) (*volume, error) {
 	return l.moveTo(node, v, name)
 }
 
-// nameOn is the file name that a volume gets which is copied to another node's storage as
-// it is: PVE converts nothing there, and ZFS sends what ZFS alone receives.
+// nameOn returns the file name that a volume gets when it is copied unchanged to another node's
+// storage. PVE does not convert such a volume, and only ZFS can receive what ZFS sends.
 func (v *volume) nameOn(s *storage) (string, error) {
 	switch from := v.storage.kind; {
 	case from == s.kind:
@@ -185,8 +186,8 @@ func (v *volume) nameOn(s *storage) (string, error) {
 	return s.fileName(strings.TrimSuffix(v.file, "."+v.format), v.format), nil
 }
 
-// features of volumes by what they are (base, current or snap), as the plugins
-// of directories, of thin LVM and RBD, of ZFS and of LVM declare them.
+// Volume features by state (base, current or snap), as declared by the plugins for directories,
+// thin LVM and RBD, ZFS, and LVM.
 var (
 	fileFeatures = map[string]map[string][]string{
 		"snapshot": {"current": words("qcow2"), "snap": words("qcow2")},
@@ -216,8 +217,8 @@ var (
 	}
 )
 
-// volumeHas reports whether PVE can do something with a volume: snapshot, clone
-// (linked), template, copy or rename.
+// volumeHas reports whether a volume supports a feature: snapshot, clone (linked), template, copy
+// or rename.
 func (l *Lab) volumeHas(feature, volid, snapshot string) bool {
 	name, err := l.parseVolume(volid)
 	if err != nil {

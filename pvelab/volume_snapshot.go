@@ -2,7 +2,7 @@ package pvelab
 
 import "slices"
 
-// volumeSnapshot is what a storage keeps of a snapshot of a volume.
+// volumeSnapshot is a storage's record of a volume snapshot.
 type volumeSnapshot struct {
 	name string
 	size int64
@@ -12,7 +12,7 @@ func (v *volume) snapshotIndex(name string) int {
 	return slices.IndexFunc(v.snapshots, func(s volumeSnapshot) bool { return s.name == name })
 }
 
-// snapshotVolumes are the volumes that a snapshot's configuration names, and that exist.
+// snapshotVolumes returns the existing volumes that a snapshot's configuration refers to.
 func (l *Lab) snapshotVolumes(g *guest, snap guestConfig) []*volume {
 	var list []*volume
 	for _, key := range g.volumeKeys(snap) {
@@ -38,8 +38,8 @@ func (l *Lab) deleteVolumeSnapshots(g *guest, name string) {
 	}
 }
 
-// checkRollback refuses what ZFS and volume chains cannot do: to go back past a newer
-// snapshot.
+// checkRollback rejects a rollback past a newer snapshot, which ZFS and volume chains do not
+// support.
 func (l *Lab) checkRollback(g *guest, name string) error {
 	for _, v := range l.snapshotVolumes(g, g.snapshots[name]) {
 		if v.storage.kind != typeZFS && !v.storage.chained() {
@@ -55,8 +55,8 @@ func (l *Lab) checkRollback(g *guest, name string) error {
 	return nil
 }
 
-// rollBackVolumes gives the volumes the sizes that they had. The quota of a ZFS
-// subvolume is no part of its snapshots, and 8.4 leaves it as it is.
+// rollBackVolumes restores the volumes' sizes. A ZFS subvolume's quota is not part of its
+// snapshots, and PVE 8.4 leaves it unchanged.
 func (l *Lab) rollBackVolumes(g *guest, name string) {
 	for _, v := range l.snapshotVolumes(g, g.snapshots[name]) {
 		if i := v.snapshotIndex(name); i >= 0 && (v.format != "subvol" || l.has(quotaRollback)) {

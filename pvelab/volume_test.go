@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// storeLab is an idle lab with a directory, a thin pool and a shared storage on
+// storeLab returns a lab that is not started, with a directory, a thin pool and a shared storage on
 // two nodes.
 func storeLab(t *testing.T) *Lab {
 	t.Helper()

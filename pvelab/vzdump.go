@@ -17,8 +17,8 @@ func (l *Lab) routeBackups() {
 	l.handle("GET", "/cluster/backup-info/not-backed-up", notBackedUp)
 }
 
-// backup is a POST to a node's vzdump. PVE has the backups of a node wait for each
-// other; those of the lab run side by side.
+// backup is a POST to a node's vzdump endpoint. PVE serializes the backups of a node, but the lab
+// runs them concurrently.
 type backup struct {
 	c       *call
 	vmids   []int
@@ -29,8 +29,8 @@ type backup struct {
 	failed  bool
 }
 
-// saved is what a backup holds: the guest's configuration, without its snapshots and
-// what waits for its next start, and the volumes that are included, by their keys.
+// saved is the content of a backup: the guest's configuration, without snapshots and pending
+// changes, and the included volumes by key.
 type saved struct {
 	kind     string
 	conf     guestConfig
@@ -54,7 +54,7 @@ func backUp(c *call) (any, error) {
 		}
 	}
 	for _, vmid := range c.params.list("vmid") {
-		// What runs on other nodes is left out, and what is nowhere fails visibly.
+		// Guests on other nodes are skipped. Guests that do not exist fail visibly.
 		if g := c.lab.guests[number(vmid)]; g == nil || g.node == c.node {
 			b.vmids = append(b.vmids, number(vmid))
 		}
@@ -76,7 +76,7 @@ func backUp(c *call) (any, error) {
 	return c.lab.startTask(c, c.node, "vzdump", id, b.work), nil
 }
 
-// backupOptions are those that the first line of the log shows, in random order.
+// backupOptions are the options in the first log line, which PVE prints in random order.
 var backupOptions = words("compress mode storage remove notes-template protected prune-backups")
 
 func (b *backup) commandLine() string {
@@ -126,7 +126,7 @@ func (b *backup) work(t *task) error {
 	return nil
 }
 
-// begin finds the storage, and what it keeps of backups unless told otherwise.
+// begin looks up the storage and the retention settings, which default to the storage's.
 func (b *backup) begin() error {
 	s, err := b.c.lab.storage(b.c.node, b.storage)
 	if err != nil && s != nil {
@@ -142,8 +142,8 @@ func (b *backup) begin() error {
 	return nil
 }
 
-// archive reads the guest and stores the backup. A file appears when it is complete; a Proxmox
-// Backup Server lists the backup from the start, and removes one that fails.
+// archive reads the guest and stores the backup. A file appears once it is complete. A Proxmox
+// Backup Server lists the backup from the start, and removes it on failure.
 func (b *guestBackup) archive() error {
 	t, g := b.t, b.g
 	var held *saved
@@ -189,7 +189,7 @@ func (b *guestBackup) read(size int64) error {
 	return b.copy(b.t, b.g.kind, size)
 }
 
-// copy takes the time that reading the volumes needs; of a VM's QEMU tells the progress.
+// copy simulates the time needed to read the volumes. For a VM, it logs QEMU's progress.
 func (b *backup) copy(t *task, kind string, size int64) error {
 	if kind == kindLXC {
 		err := t.sleep(copyTime(size))
@@ -207,8 +207,8 @@ func (b *backup) copy(t *task, kind string, size int64) error {
 	return nil
 }
 
-// keepArchive stores the finished backup and removes older ones. v is the one that a Proxmox
-// Backup Server lists already, nil for a file.
+// keepArchive stores the finished backup and removes older ones. v is the backup that a Proxmox
+// Backup Server already lists, or nil for a file.
 func (b *guestBackup) keepArchive(held *saved, file string, v *volume) error {
 	t, g := b.t, b.g
 	s, err := t.lab.storage(b.c.node, b.storage)
@@ -238,7 +238,7 @@ func (b *guestBackup) keepArchive(held *saved, file string, v *volume) error {
 	return nil
 }
 
-// notesOf fills a template of notes in.
+// notesOf expands a notes template.
 func (l *Lab) notesOf(g *guest, template string) string {
 	name := orDefault(g.conf["name"], fmt.Sprintf("VM %d", g.vmid))
 	if g.kind == kindLXC {

@@ -8,23 +8,24 @@ import (
 	"time"
 )
 
-// BackupPhase is a point in the backup of one guest at which [TaskFault.Hold] can stop vzdump.
+// BackupPhase is a point in the backup of one guest at which [TaskFault.Hold] can pause vzdump.
 type BackupPhase string
 
-// The phases, in their order. Every backup has BackupLocked, BackupCopying and BackupUnlocked.
+// The phases, in order. Every backup passes through BackupLocked, BackupCopying and BackupUnlocked.
 const (
-	// BackupLocked: the guest has the lock "backup", and still its own power state.
+	// BackupLocked: the guest has the lock "backup", and its power state is unchanged.
 	BackupLocked BackupPhase = "locked"
-	// BackupStopped: the stop mode has shut down a guest that ran.
+	// BackupStopped: stop mode has shut down a running guest.
 	BackupStopped BackupPhase = "stopped"
-	// BackupPrelaunch: QEMU was started for a VM that is off. It is listed as running, with
+	// BackupPrelaunch: QEMU has been started for a stopped VM. The VM is listed as running, with
 	// the qmpstatus "prelaunch".
 	BackupPrelaunch BackupPhase = "prelaunch"
-	// BackupCopying: the data are read. A stopped VM is still in prelaunch, a VM in stop mode
-	// runs again, a container in stop mode is off, and one in snapshot mode has the snapshot
-	// "vzdump". A Proxmox Backup Server lists the unfinished backup.
+	// BackupCopying: the data is being read. A stopped VM is still in prelaunch, and a VM in stop
+	// mode is running again. A container in stop mode is stopped, and one in snapshot mode has the
+	// snapshot "vzdump". A Proxmox Backup Server lists the unfinished backup.
 	BackupCopying BackupPhase = "copying"
-	// BackupUnlocked: the lock is gone, and a container in stop mode is not yet restarted.
+	// BackupUnlocked: the lock is released, but a container in stop mode has not been restarted
+	// yet.
 	BackupUnlocked BackupPhase = "unlocked"
 )
 
@@ -44,14 +45,14 @@ type guestBackup struct {
 
 	t *task
 	g *guest
-	// mode is the one in effect: a guest that is off is always backed up in stop mode.
+	// mode is the effective mode. A stopped guest is always backed up in stop mode.
 	mode string
 	ran  bool
-	// restart, resume and snapshotted tell what is to be undone after the unlock.
+	// restart, resume and snapshotted record what to undo after the unlock.
 	restart, resume, snapshotted bool
 }
 
-// guest backs up one guest. Like PVE it unlocks the guest before it restarts it, also after an
+// guest backs up one guest. Like PVE, it unlocks the guest before restarting it, even after an
 // error.
 func (b *backup) guest(t *task, vmid int) error {
 	gb := &guestBackup{backup: b, t: t}
@@ -74,7 +75,7 @@ func (b *backup) guest(t *task, vmid int) error {
 	return nil
 }
 
-// lock takes the guest and chooses the mode.
+// lock locks the guest and chooses the mode.
 func (b *guestBackup) lock(vmid int) error {
 	l := b.t.lab
 	if b.g = l.guests[vmid]; b.g == nil || b.g.node != b.c.node {
@@ -108,7 +109,7 @@ func (b *guestBackup) lock(vmid int) error {
 	return nil
 }
 
-// canSnapshot asks only about the volumes that the backup includes.
+// canSnapshot considers only the volumes that the backup includes.
 func (b *guestBackup) canSnapshot() bool {
 	conf := maps.Clone(b.g.conf)
 	maps.DeleteFunc(conf, func(key, value string) bool {
@@ -124,7 +125,7 @@ func (b *guestBackup) unlock() {
 	}
 }
 
-// enterMode brings the guest into the state in which it is read.
+// enterMode puts the guest into the state in which it is read.
 func (b *guestBackup) enterMode() error {
 	if err := b.reach(BackupLocked); err != nil || !b.ran {
 		return err
@@ -154,7 +155,7 @@ func (b *guestBackup) shutDown() error {
 	return b.reach(BackupStopped)
 }
 
-// suspend pauses a VM until its backup job has begun. A container is frozen only for the last
+// suspend pauses a VM until its backup job has started. A container is frozen only for the final
 // copy of its files, which the API does not show.
 func (b *guestBackup) suspend() {
 	b.t.logf("INFO: suspending guest")
@@ -179,7 +180,7 @@ func (b *guestBackup) snapshot() {
 	b.g.snapshots[backupSnapshot], b.g.conf["parent"], b.snapshotted = snap, backupSnapshot, true
 }
 
-// dropSnapshot removes the snapshot, and leaves the guest's lock as it is.
+// dropSnapshot removes the snapshot and preserves the guest's lock.
 func (b *guestBackup) dropSnapshot() {
 	lock := b.g.conf["lock"]
 	if err := b.g.removeSnapshot(backupSnapshot); err != nil {
@@ -190,8 +191,8 @@ func (b *guestBackup) dropSnapshot() {
 	}
 }
 
-// beginJob has QEMU read a VM's disks, for which one that is off is started without its
-// processors. A VM that ran goes on as soon as the job has begun.
+// beginJob has QEMU read a VM's disks. A stopped VM is started for this with its CPUs paused. A VM
+// that was running resumes as soon as the job has started.
 func (b *guestBackup) beginJob() error {
 	l, launched := b.t.lab, false
 	l.locked(func() {
@@ -224,10 +225,10 @@ func (b *guestBackup) resumeVM() {
 	b.g.run.paused, b.resume = false, false
 }
 
-// inPrelaunch reports whether QEMU runs and has never run the guest.
+// inPrelaunch reports whether QEMU is running but has not yet run the guest.
 func (g *guest) inPrelaunch() bool { return g.run != nil && g.run.paused && g.run.booted.IsZero() }
 
-// leaveMode unlocks the guest, and only then gives it back the power that it had.
+// leaveMode unlocks the guest, and only then restores its power state.
 func (b *guestBackup) leaveMode() error {
 	l := b.t.lab
 	l.locked(func() {
@@ -252,7 +253,8 @@ func (b *guestBackup) leaveMode() error {
 	return err
 }
 
-// startAgain starts what the stop mode has shut down, if it is off: whoever has stopped it.
+// startAgain starts a guest that stop mode shut down, if it is stopped now, no matter who stopped
+// it last.
 func (b *guestBackup) startAgain() error {
 	l, node, vmid := b.t.lab, b.c.node, b.g.vmid
 	if b.g.run != nil {
@@ -270,7 +272,7 @@ func (b *guestBackup) startAgain() error {
 	return launch(node, vmid)
 }
 
-// reach waits where a fault holds the backup in this phase.
+// reach blocks if a fault holds the backup in this phase.
 func (b *guestBackup) reach(phase BackupPhase) error {
 	f := b.t.plan.fault
 	if f == nil || !f.Hold || f.Phase != phase || f.Guest != 0 && f.Guest != b.g.vmid {

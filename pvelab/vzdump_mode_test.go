@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// guestLab has VM 110 and container 210, both on storages that take snapshots.
+// guestLab returns a lab with VM 110 and container 210, both on storages that support snapshots.
 func guestLab(t *testing.T) (*Lab, *client) {
 	t.Helper()
 	l, c := backupLab(t, Options{Speed: 2000, Empty: true})
@@ -21,8 +21,8 @@ func guestLab(t *testing.T) (*Lab, *client) {
 	return l, c
 }
 
-// holdBackup starts vzdump and returns when it stands in a phase. finish lets it go on, and
-// returns its error.
+// holdBackup starts vzdump and returns once it is held in a phase. finish releases it and returns
+// its error.
 func holdBackup(t *testing.T, l *Lab, fault TaskFault, params map[string]string) (finish func() error) {
 	t.Helper()
 	fault.Type, fault.Hold = "vzdump", true
@@ -46,7 +46,7 @@ func holdBackup(t *testing.T, l *Lab, fault TaskFault, params map[string]string)
 	}
 }
 
-// powerOf is a guest's status, qmpstatus, lock and whether it has the snapshot "vzdump".
+// powerOf returns a guest's status, qmpstatus and lock, and whether it has the snapshot "vzdump".
 func (c *client) powerOf(path string) string {
 	c.t.Helper()
 	status, _ := c.must("GET", path+"/status/current").(map[string]any)
@@ -103,8 +103,7 @@ func TestBackupPhases(t *testing.T) {
 	}
 }
 
-// TestBackupRestartsWhatWasStoppedMeanwhile: the stop mode starts a guest that it finds off
-// after the unlock, whoever has stopped it.
+// Stop mode starts a guest that is stopped after the unlock, no matter who stopped it.
 func TestBackupRestartsWhatWasStoppedMeanwhile(t *testing.T) {
 	t.Parallel()
 	l, c := guestLab(t)
@@ -120,8 +119,8 @@ func TestBackupRestartsWhatWasStoppedMeanwhile(t *testing.T) {
 	}
 }
 
-// TestRestoreKeepsDriveLineWithBlank: PVE does not rewrite such a line, so that the copy names
-// the original's volume.
+// PVE does not rewrite a drive line that contains a space, so the restored VM refers to the
+// original's volume.
 func TestRestoreKeepsDriveLineWithBlank(t *testing.T) {
 	t.Parallel()
 	_, c := backupLab(t, Options{Speed: 2000, Empty: true})
@@ -134,7 +133,7 @@ func TestRestoreKeepsDriveLineWithBlank(t *testing.T) {
 	}
 }
 
-// TestRestoreKeepsRawLinesForRootOnly: a token's restore drops them with a warning.
+// A restore by a token drops raw LXC lines with a warning.
 func TestRestoreKeepsRawLinesForRootOnly(t *testing.T) {
 	t.Parallel()
 	l, c := guestLab(t)

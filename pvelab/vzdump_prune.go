@@ -7,12 +7,13 @@ import (
 	"time"
 )
 
-// periods are how retention tells backups of one time from another's, in PVE's order.
+// periods lists the retention options in PVE's order, each with the time layout that identifies its
+// period.
 var periods = []struct{ option, layout string }{
 	{"keep-last", "2006-01-02 15:04:05"}, {"keep-hourly", "2006-01-02 15"}, {"keep-daily", "2006-01-02"}, {"keep-weekly", ""}, {"keep-monthly", "2006-01"}, {"keep-yearly", "2006"},
 }
 
-// backupsOf are the backups of a guest on a storage, the newest first.
+// backupsOf returns a guest's backups on the storage, newest first.
 func (b *backup) backupsOf(g *guest) []*volume {
 	var list []*volume
 	for _, v := range b.c.lab.storages[b.storage].at(b.c.node) {
@@ -24,7 +25,7 @@ func (b *backup) backupsOf(g *guest) []*volume {
 	return list
 }
 
-// limit is how many backups are kept at most, 0 for any number.
+// limit returns the maximum number of backups to keep, or 0 for no limit.
 func (b *backup) limit() (n int) {
 	if b.keep["keep-all"] == "1" {
 		return 0
@@ -35,7 +36,7 @@ func (b *backup) limit() (n int) {
 	return n
 }
 
-// overLimit refuses one more backup where there are as many as are kept, and none is removed.
+// overLimit rejects a new backup if the retention limit is reached and pruning is disabled.
 func (b *backup) overLimit(g *guest) error {
 	limit, count := b.limit(), 0
 	for _, v := range b.backupsOf(g) {
@@ -79,8 +80,8 @@ func (b *backup) prune(t *task, g *guest) {
 	t.logf("INFO: pruned %d backup(s)%s", pruned, more)
 }
 
-// keepOf keeps the newest backup of each of so many periods. A period of which one is kept
-// already counts for nothing.
+// keepOf keeps the newest backup in each of count periods. A period that already has a kept backup
+// does not count.
 func keepOf(list []*volume, stays map[*volume]bool, count int, layout string) {
 	name := func(v *volume) string {
 		at := time.Unix(v.ctime, 0).UTC()

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// findArchive finds the backup that a VM is restored from. Its drives are the backup's.
+// findArchive looks up the backup that a VM is restored from. The call must not set drives, which
+// come from the backup.
 func (cr *creation) findArchive(volid string) (err error) {
 	for _, key := range cr.set.drives() {
 		return badParams(map[string]string{key: "option conflicts with option 'archive'"})
@@ -19,9 +20,8 @@ func (cr *creation) findArchive(volid string) (err error) {
 	return err
 }
 
-// restore is the worker of a restoration. While it unpacks, the VM's configuration says
-// nothing but its memory: no lock, no name, no description. Where it fails that stays, and
-// the VM with it.
+// restore is the worker that restores a VM. During extraction, the VM's configuration contains only
+// its memory: no lock, name or description. After a failure, the VM remains in that state.
 func (cr *creation) restore(t *task) error {
 	return t.withLockFor(cr.vmid, false, createTimeout, func() error {
 		err := cr.unpack(t)
@@ -65,7 +65,7 @@ func (cr *creation) unpack(t *task) error {
 	if err != nil {
 		t.lab.locked(func() {
 			for _, v := range made {
-				_ = t.lab.freeVolume(cr.c.node, v.volid) // a fresh volume that nobody builds upon.
+				_ = t.lab.freeVolume(cr.c.node, v.volid) // No clone depends on a new volume.
 				t.logf("temporary volume '%s' successfully removed", v.volid)
 			}
 		})
@@ -74,7 +74,7 @@ func (cr *creation) unpack(t *task) error {
 	return t.step(func() error { return cr.writeRestored(held, made) })
 }
 
-// allocate makes the volumes of the backup's drives, and of a cloud-init drive.
+// allocate creates the volumes for the backup's drives, including a cloud-init drive.
 func (cr *creation) allocate(t *task, held *saved, made map[string]*volume) error {
 	for _, key := range held.conf.drives() {
 		d := parseDrive(held.conf[key])
@@ -114,8 +114,8 @@ func (cr *creation) allocate(t *task, held *saved, made map[string]*volume) erro
 	return nil
 }
 
-// writeRestored writes the backup's configuration with what the call gave in its place. A
-// disk that the backup left out becomes a comment, which reads as a description.
+// writeRestored writes the backup's configuration, overridden by the call's parameters. A disk that
+// the backup excluded becomes a comment, which is read back as part of the description.
 func (cr *creation) writeRestored(held *saved, made map[string]*volume) error {
 	conf := guestConfig{}
 	left := ""
@@ -124,7 +124,7 @@ func (cr *creation) writeRestored(held *saved, made map[string]*volume) error {
 		value := held.conf[key]
 		switch {
 		case isDriveSlot(key) && strings.ContainsAny(value, " \t"):
-			// PVE does not recognize the line as a drive's: it keeps the original's volume.
+			// PVE does not recognize the line as a drive, so it keeps the original's volume.
 			if made[key] != nil {
 				unreferenced = append(unreferenced, made[key].volid)
 			}

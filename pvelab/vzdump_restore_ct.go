@@ -2,8 +2,8 @@ package pvelab
 
 import "strconv"
 
-// restore makes the container of a backup in place of a template. The configuration is
-// written at the end; until then there is a lock and nothing else.
+// restore creates a container from a backup instead of a template. The configuration is written at
+// the end. Until then, it contains only a lock.
 func (cr *ctCreation) restore(t *task) error {
 	t.logf("recovering backed-up configuration from '%s'", cr.template)
 	var held *saved
@@ -53,8 +53,8 @@ func (cr *ctCreation) findBackup() (*saved, error) {
 	return v.saved, nil
 }
 
-// takeMounts takes the backup's mount points, unless the call gave its own: all on one
-// storage, and empty where the backup left their data out.
+// takeMounts uses the backup's mount points, unless the call sets its own. They all go on one
+// storage, and are empty if the backup excluded their data.
 func (cr *ctCreation) takeMounts(held *saved) error {
 	if len(cr.mounts) > 0 {
 		return nil
@@ -76,8 +76,8 @@ func (cr *ctCreation) takeMounts(held *saved) error {
 	return nil
 }
 
-// merge writes the backup's configuration, with what the call gave in its place: but for
-// the network devices, where each is to have an address of its own.
+// merge writes the backup's configuration, overridden by the call's parameters. The exception is
+// network devices if unique MAC addresses are requested.
 func (cr *ctCreation) merge(held *saved, conf guestConfig) error {
 	l := cr.c.lab
 	for key, value := range held.conf {
@@ -109,7 +109,7 @@ func (cr *ctCreation) merge(held *saved, conf guestConfig) error {
 	return nil
 }
 
-// verb is what the creation does.
+// verb returns the operation's name for messages.
 func (cr *ctCreation) verb() string {
 	if cr.isRestore {
 		return "restore"

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// save takes what a backup of a guest holds.
+// save captures the content of a guest's backup.
 func (l *Lab) save(g *guest) *saved {
 	held := &saved{kind: g.kind, conf: maps.Clone(g.conf), volumes: map[string]savedVolume{}}
 	for _, key := range words("lock parent") {
@@ -25,7 +25,7 @@ func (l *Lab) save(g *guest) *saved {
 	return held
 }
 
-// size is the sum of the volumes, in bytes.
+// size returns the total size of the volumes in bytes.
 func (s *saved) size() (size int64) {
 	for _, v := range s.volumes {
 		size += v.size
@@ -33,8 +33,8 @@ func (s *saved) size() (size int64) {
 	return size
 }
 
-// inBackup reports whether backups include a volume, and why. A VM's disks are unless told
-// otherwise, a container's mount points are not.
+// inBackup reports whether backups include a volume, and why. By default, a VM's disks are included
+// and a container's mount points are not.
 func inBackup(kind, key, value string) (included bool, why string) {
 	if kind == kindQemu {
 		switch d := parseDrive(value); {
@@ -86,7 +86,7 @@ func (b *backup) logVolumes(t *task, g *guest, held *saved) {
 	}
 }
 
-// backupConfig is the configuration file in a backup.
+// backupConfig returns the configuration file in a backup.
 func backupConfig(c *call) (any, error) {
 	volid := c.params.str("volume")
 	if err := c.useVolume(0, volid, "backup"); err != nil {
@@ -109,8 +109,8 @@ func backupConfig(c *call) (any, error) {
 	return v.saved.file(), nil
 }
 
-// file is the configuration as the archive has it. A VM's tells besides which data belongs
-// to which drive.
+// file returns the configuration as stored in the archive. For a VM, it also maps the data to the
+// drives.
 func (s *saved) file() string {
 	var b strings.Builder
 	if text, described := s.conf["description"]; described {
@@ -134,8 +134,8 @@ func (s *saved) file() string {
 	return b.String()
 }
 
-// encodeText is how PVE writes notes into a comment: control characters, colons, percent
-// signs and all beyond ASCII are escaped.
+// encodeText encodes notes for a comment as PVE does, escaping control characters, colons, percent
+// signs and non-ASCII bytes.
 func encodeText(line string) string {
 	var b strings.Builder
 	for _, c := range []byte(line) {
@@ -148,7 +148,7 @@ func encodeText(line string) string {
 	return b.String()
 }
 
-// subtype is the kind of guest that a backup's name tells of.
+// subtype returns the guest type that a backup's name indicates.
 func (v *volume) subtype() string {
 	for kind, typ := range pbsTypes {
 		if v.format == "pbs-"+typ {

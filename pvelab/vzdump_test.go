@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// backups lists the backups of a storage by their volume ids.
+// backups lists the volume IDs of the backups on a storage.
 func (c *client) backups(storage string) []string {
 	c.t.Helper()
 	list, _ := c.must("GET", "/nodes/pve1/storage/"+storage+"/content", "content=backup").([]any)
@@ -20,7 +20,7 @@ func (c *client) backups(storage string) []string {
 	return volumes
 }
 
-// backupLab is a lab whose storage "local" takes everything.
+// backupLab returns a lab whose storage "local" accepts disks, templates and backups.
 func backupLab(t *testing.T, o Options) (*Lab, *client) {
 	t.Helper()
 	l, c := vmLab(t, o)
@@ -68,8 +68,7 @@ func TestBackupAndRestoreVM(t *testing.T) {
 	}
 }
 
-// TestRestoreLeavesVM: what PVE leaves of a VM that it could not restore is a VM with
-// nothing but its memory.
+// A failed restore leaves behind a VM whose configuration contains only its memory.
 func TestRestoreLeavesVM(t *testing.T) {
 	t.Parallel()
 	_, c := backupLab(t, Options{Speed: 2000, Empty: true})

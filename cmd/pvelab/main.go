@@ -24,11 +24,11 @@ import (
 const (
 	// templateVMID is the default lab's first template.
 	templateVMID = "9000"
-	// vmidRange is where the lab suggests to create guests.
+	// vmidRange is the suggested VMID range for new guests.
 	vmidRange = "20000-20999"
-	// guestPool is the one that the lab has for guests and their ids.
+	// guestPool is the lab's pool for guests and VMID reservations.
 	guestPool = "terraform"
-	// maxNodes bounds --nodes: each has a listener of its own.
+	// maxNodes limits --nodes, because each node has its own listener.
 	maxNodes = 32
 )
 
@@ -44,7 +44,7 @@ func main() {
 	}
 }
 
-// command does what the first argument says.
+// command runs the subcommand in the first argument, or else starts a lab.
 func command(ctx context.Context, args []string, out, messages io.Writer) error {
 	if len(args) > 0 && args[0] == "record" {
 		return record(ctx, args[1:], os.Getenv, out, messages)
@@ -84,7 +84,7 @@ func run(ctx context.Context, args []string, out, messages io.Writer) (err error
 	return nil
 }
 
-// parse reads the flags.
+// parse parses the flags.
 func parse(args []string, messages io.Writer) (pvelab.Options, error) {
 	flags := flag.NewFlagSet("pvelab", flag.ContinueOnError)
 	flags.SetOutput(messages)
@@ -117,8 +117,8 @@ func parse(args []string, messages io.Writer) (pvelab.Options, error) {
 	return o, nil
 }
 
-// printVariables writes what a shell can evaluate: the variables of the provider,
-// other credentials, and the lab's own endpoint for faults and counters.
+// printVariables writes shell exports for the provider's variables, other credentials, and the
+// lab's admin endpoint for faults and counters.
 func printVariables(out io.Writer, lab *pvelab.Lab, options pvelab.Options, ca string) error {
 	id, secret := lab.Token("full")
 	leastID, leastSecret := lab.Token("least")

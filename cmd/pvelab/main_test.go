@@ -17,7 +17,7 @@ import (
 	"time"
 )
 
-// page collects what the program writes, for two goroutines.
+// page collects the program's output and is safe for concurrent use.
 type page struct {
 	mu sync.Mutex
 	b  bytes.Buffer

@@ -20,31 +20,31 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// recording compares a lab with a real node: both are asked the same.
+// recording compares a lab with a real node by sending both the same requests.
 type recording struct {
 	out  io.Writer
 	real subject
 	lab  subject
 	same int
-	// differing are the requests with differences, skipped those that lack a
-	// parameter's value.
+	// differing counts the requests with different responses, and skipped those that lack a value
+	// for a path parameter.
 	differing, skipped int
-	// keep receives both answers of each request, if it is there.
+	// keep, if set, receives both responses to each request.
 	keep *json.Encoder
 }
 
-// subject is what is asked, and what stands for the parameters in its paths.
+// subject is an endpoint to query, with the values for its path parameters.
 type subject struct {
 	endpoint, token string
 	client          *http.Client
 	values          map[string]string
 }
 
-// newSubject trusts the system's roots where there is no CA. The token goes to the
-// endpoint and nowhere else: neither without TLS nor where an answer leads.
+// newSubject uses the system's root CAs if ca is empty. To keep the token from leaking, it requires
+// TLS and does not follow redirects.
 func newSubject(endpoint, tokenID, secret string, ca []byte, values map[string]string) (subject, error) {
 	if !strings.HasPrefix(endpoint, "https://") {
-		return subject{}, errors.New("PROXMOX_ENDPOINT must begin with https://")
+		return subject{}, errors.New("PROXMOX_ENDPOINT must start with https://")
 	}
 	settings := &tls.Config{MinVersion: tls.VersionTLS12}
 	if len(ca) > 0 {
@@ -63,8 +63,8 @@ func newSubject(endpoint, tokenID, secret string, ca []byte, values map[string]s
 	}, nil
 }
 
-// record asks the node of the environment and a lab of its version all that the lab
-// answers to GET, and lists where the answers' forms differ. It changes nothing.
+// record sends every GET that the lab supports to the node configured in the environment and to a
+// lab of the same version, and lists where the responses differ in structure. It changes nothing.
 func record(ctx context.Context, args []string, getenv func(string) string, out, messages io.Writer) (err error) {
 	flags := flag.NewFlagSet("pvelab record", flag.ContinueOnError)
 	flags.SetOutput(messages)
@@ -136,7 +136,7 @@ func labNode(lab *pvelab.Lab) (subject, error) {
 	return newSubject(lab.URL(), id, secret, lab.CAPEM(), values)
 }
 
-// version is the one that the lab has to play.
+// version returns the version that the lab must simulate to match the node.
 func (s subject) version(ctx context.Context) (string, error) {
 	found, err := s.ask(ctx, "/version")
 	if err != nil {
@@ -152,7 +152,7 @@ func (s subject) version(ctx context.Context) (string, error) {
 	return "9.2", nil
 }
 
-// run asks both for every path.
+// run requests every path from both sides.
 func (r *recording) run(ctx context.Context, version string, paths []string) error {
 	_, _ = fmt.Fprintf(r.out, "The lab simulates Proxmox VE %s.\n", version)
 	for _, template := range paths {
@@ -183,8 +183,7 @@ func (r *recording) run(ctx context.Context, version string, paths []string) err
 	return err
 }
 
-// path puts values in the place of a path's parameters. It reports false where one
-// has none.
+// path substitutes a path's parameters. It returns false if one has no value.
 func (s subject) path(template string) (string, bool) {
 	parts := strings.Split(template, "/")
 	for i, part := range parts {
@@ -200,7 +199,7 @@ func (s subject) path(template string) (string, bool) {
 	return strings.Join(parts, "/"), true
 }
 
-// answer is a status and, of a good one, the data.
+// answer is a response's status and, on success, its data.
 type answer struct {
 	Status int `json:"status"`
 	Data   any `json:"data,omitempty"`
@@ -229,7 +228,7 @@ func (s subject) ask(ctx context.Context, path string) (answer, error) {
 	return answer{Status: resp.StatusCode, Data: body.Data}, nil
 }
 
-// compare prints how two answers differ.
+// compare prints how two responses differ.
 func (r *recording) compare(template string, real, lab answer) {
 	var found []string
 	if real.Status != lab.Status {
@@ -248,8 +247,8 @@ func (r *recording) compare(template string, real, lab answer) {
 	}
 }
 
-// form is what an answer looks like, whatever it says: its kind, and the forms within.
-// All elements of a list count as one.
+// form is the structure of a JSON value: its type and the structure of its members. All elements of
+// a list are merged into one.
 type form struct {
 	kind   string
 	fields map[string]form
@@ -275,7 +274,7 @@ func formOf(value any) form {
 		object := form{kind: "object", fields: map[string]form{}}
 		for key, each := range v {
 			if strings.HasPrefix(key, "/") {
-				key = "[]" // Permissions are by path: what is there is no matter of form.
+				key = "[]" // Permissions are keyed by path, so these keys are data, not structure.
 			}
 			object.fields[key] = object.fields[key].with(formOf(each))
 		}
@@ -284,7 +283,7 @@ func formOf(value any) form {
 	return form{kind: fmt.Sprintf("%T", value)}
 }
 
-// with is a form that has the fields of both.
+// with merges the fields of two forms.
 func (f form) with(other form) form {
 	if f.kind == "" || f.kind != other.kind {
 		return other
@@ -297,8 +296,7 @@ func (f form) with(other form) form {
 	return joined
 }
 
-// differences lists what one form has and the other has not. An empty list says
-// nothing of its elements.
+// differences lists the fields and types in which two forms differ. An empty list matches any list.
 func differences(at string, real, lab form) []string {
 	if real.kind != lab.kind {
 		return []string{fmt.Sprintf("%s: the node has %s, the lab %s", at, real.kind, lab.kind)}

@@ -17,8 +17,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestRecord compares the lab with another of its kind, which has a cluster and the
-// template elsewhere.
+// TestRecord compares the lab with a second lab, which is a cluster and has the template elsewhere.
 func TestRecord(t *testing.T) {
 	t.Parallel()
 	for _, version := range []string{"9.2", "8.4"} {
@@ -60,7 +59,8 @@ func TestRecord(t *testing.T) {
 	}
 }
 
-// checkRecord wants most to be alike, and the cluster to be told from none.
+// checkRecord checks that most responses match, and that the difference between a cluster and a
+// standalone node is reported.
 func checkRecord(t *testing.T, version, out string) {
 	t.Helper()
 	if !strings.Contains(out, "simulates Proxmox VE "+version) || !strings.Contains(out, "GET /cluster/status\n") || strings.Contains(out, "GET /version\n") {
@@ -105,8 +105,7 @@ func TestRecord_unset(t *testing.T) {
 	}
 }
 
-// TestTokenStaysWithItsEndpoint: it is sent neither without TLS nor where the endpoint
-// leads.
+// The token is never sent without TLS or to a redirect's target.
 func TestTokenStaysWithItsEndpoint(t *testing.T) {
 	t.Parallel()
 	var reached atomic.Int32

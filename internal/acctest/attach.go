@@ -17,13 +17,13 @@ import (
 	"terraform-provider-proxmox/internal/provider"
 )
 
-// attach serves the provider from this process to the CLIs of a test, and returns what
-// TF_REATTACH_PROVIDERS tells them. They connect where they would start a process: for
-// each provider block, in each of a command's phases. So every connection gets a provider
-// of its own, which knows nothing of what the others have read.
+// attach serves the provider from this process to a test's CLIs, and returns the value for
+// TF_REATTACH_PROVIDERS. A CLI connects whenever it would otherwise start a process: for each
+// provider block, in each phase of a command. So every connection gets its own provider, which
+// shares no cache with the others.
 func attach(t *testing.T) string {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "attach-") // A socket's path has to be short.
+	dir, err := os.MkdirTemp("", "attach-") // Socket paths must be short.
 	Must(t, err)
 	t.Cleanup(func() { Must(t, os.RemoveAll(dir)) })
 	socket := filepath.Join(dir, "provider")
@@ -51,9 +51,9 @@ func attach(t *testing.T) string {
 	return string(told)
 }
 
-// serve serves a provider until the CLI is gone.
+// serve serves a provider until the CLI disconnects.
 func serve(t *testing.T, connection net.Conn) {
-	server := grpc.NewServer(grpc.MaxRecvMsgSize(256<<20), grpc.MaxSendMsgSize(256<<20)) // As tf6server has them.
+	server := grpc.NewServer(grpc.MaxRecvMsgSize(256<<20), grpc.MaxSendMsgSize(256<<20)) // The same limits as in tf6server.
 	plugin := &tf6server.GRPCProviderPlugin{
 		Name:         provider.Address,
 		Opts:         []tf6server.ServeOpt{tf6server.WithLoggingSink(t)},
@@ -62,10 +62,10 @@ func serve(t *testing.T, connection net.Conn) {
 	if err := plugin.GRPCServer(nil, server); err != nil {
 		t.Errorf("serving the provider: %v", err)
 	}
-	_ = server.Serve(&single{connection: connection, closed: make(chan struct{})}) // It ends with the connection.
+	_ = server.Serve(&single{connection: connection, closed: make(chan struct{})}) // Serve returns when the connection closes.
 }
 
-// single is a listener that has one connection to give, and ends with it.
+// single is a listener that yields one connection and closes with it.
 type single struct {
 	connection net.Conn
 	given      bool
@@ -94,7 +94,7 @@ func (s *single) Close() error {
 // Addr implements net.Listener.
 func (s *single) Addr() net.Addr { return s.connection.LocalAddr() }
 
-// watched tells its listener when it is closed.
+// watched is a connection that closes its listener when it is closed.
 type watched struct {
 	net.Conn
 	listener *single

@@ -14,11 +14,11 @@ import (
 	"terraform-provider-proxmox/internal/acctest/cli"
 )
 
-// Want judges one value of a guest's configuration as PVE stores it; present
-// is false for a key that is not there.
+// Want checks one value of a guest's configuration as PVE stores it. present is false if the key is
+// missing.
 type Want func(value string, present bool) error
 
-// Equal wants exactly this value.
+// Equal expects exactly this value.
 func Equal(want string) Want {
 	return func(value string, _ bool) error {
 		if value != want {
@@ -29,12 +29,12 @@ func Equal(want string) Want {
 	}
 }
 
-// Contains wants these parts.
+// Contains expects a value that contains all of parts.
 func Contains(parts ...string) Want {
 	return func(value string, _ bool) error {
 		for _, part := range parts {
 			if !strings.Contains(value, part) {
-				return fmt.Errorf("is %q, without %q", value, part)
+				return fmt.Errorf("is %q, which does not contain %q", value, part)
 			}
 		}
 
@@ -42,27 +42,27 @@ func Contains(parts ...string) Want {
 	}
 }
 
-// HasPrefix wants a beginning.
+// HasPrefix expects a value that starts with want.
 func HasPrefix(want string) Want {
 	return func(value string, _ bool) error {
 		if !strings.HasPrefix(value, want) {
-			return fmt.Errorf("is %q, which does not begin with %q", value, want)
+			return fmt.Errorf("is %q, which does not start with %q", value, want)
 		}
 
 		return nil
 	}
 }
 
-// Absent wants no such key.
+// Absent expects the key to be missing.
 func Absent(value string, present bool) error {
 	if present {
-		return fmt.Errorf("is %q, but should not be there", value)
+		return fmt.Errorf("is %q, but should be absent", value)
 	}
 
 	return nil
 }
 
-// CheckConfig reads the guest of a resource over the API and judges it.
+// CheckConfig reads a resource's guest through the API and checks its configuration.
 func (target *Target) CheckConfig(address string, wants map[string]Want) resource.TestCheckFunc {
 	return func(state *terraform.State) error {
 		found, ok := state.RootModule().Resources[address]
@@ -88,7 +88,7 @@ func (target *Target) CheckConfig(address string, wants map[string]Want) resourc
 	}
 }
 
-// CheckGone wants no guest of this name in the test's ids.
+// CheckGone checks that no guest with this name exists in the test's VMID range.
 func (target *Target) CheckGone(name string) resource.TestCheckFunc {
 	return func(*terraform.State) error {
 		found, err := target.named(name)
@@ -96,14 +96,14 @@ func (target *Target) CheckGone(name string) resource.TestCheckFunc {
 			return err
 		}
 		if len(found) > 0 {
-			return fmt.Errorf("%s is still there: %v", name, found)
+			return fmt.Errorf("%s still exists: %v", name, found)
 		}
 
 		return nil
 	}
 }
 
-// Named returns the guests of this name in the test's ids.
+// Named returns the guests with this name in the test's VMID range.
 func (target *Target) Named(t *testing.T, name string) []byhand.Guest {
 	t.Helper()
 	found, err := target.named(name)
@@ -112,7 +112,7 @@ func (target *Target) Named(t *testing.T, name string) []byhand.Guest {
 	return found
 }
 
-// named reads each node's live list: the cluster's list may lag by ten seconds.
+// named reads each node's live list, because the cluster's list may lag by ten seconds.
 func (target *Target) named(name string) ([]byhand.Guest, error) {
 	guests, err := target.Hand.LiveVMs(context.Background())
 	if err != nil {
@@ -128,7 +128,7 @@ func (target *Target) named(name string) ([]byhand.Guest, error) {
 	return found, nil
 }
 
-// One returns the only guest of this name.
+// One returns the only guest with this name.
 func (target *Target) One(t *testing.T, name string) byhand.Guest {
 	t.Helper()
 	found := target.Named(t, name)
@@ -139,13 +139,13 @@ func (target *Target) One(t *testing.T, name string) byhand.Guest {
 	return found[0]
 }
 
-// ConfigureByHand changes the only guest of this name.
+// ConfigureByHand changes the only guest with this name, bypassing the provider.
 func (target *Target) ConfigureByHand(t *testing.T, name string, changes byhand.Params) {
 	t.Helper()
 	Must(t, target.Hand.Configure(context.Background(), target.One(t, name).VMID, changes))
 }
 
-// PowerByHand starts or stops the only guest of this name.
+// PowerByHand starts or stops the only guest with this name, bypassing the provider.
 func (target *Target) PowerByHand(t *testing.T, name, command string) {
 	t.Helper()
 	Must(t, target.Hand.Power(context.Background(), target.One(t, name).VMID, command))
@@ -159,15 +159,15 @@ func Must(t *testing.T, err error) {
 	}
 }
 
-// NeedActions skips the test where the CLI knows neither actions nor `query`.
+// NeedActions skips the test if the CLI does not support actions and `query`.
 func NeedActions(t *testing.T, workspace *cli.Workspace) {
 	t.Helper()
 	if !workspace.HasActions(t.Context()) {
-		t.Skip("this CLI has no actions and no query: Terraform has them from 1.14 on")
+		t.Skip("this CLI does not support actions and query, which need Terraform 1.14 or later")
 	}
 }
 
-// MustRun runs a command of the CLI and fails the test when it fails.
+// MustRun runs a CLI command and fails the test on an error.
 func MustRun(t *testing.T, workspace *cli.Workspace, args ...string) string {
 	t.Helper()
 	output, err := workspace.Run(context.Background(), args...)
@@ -189,25 +189,25 @@ func Resource(t *testing.T, workspace *cli.Workspace, address string) cli.Resour
 	return found
 }
 
-// Unwrap joins what the CLI broke into lines and framed with bars, so that a
-// sentence can be looked for in it.
+// Unwrap removes the CLI's line wrapping and box drawing, so that the output can be searched for a
+// sentence.
 func Unwrap(output string) string {
 	output = strings.NewReplacer("│", " ", "╷", " ", "╵", " ").Replace(output)
 
 	return strings.Join(strings.Fields(output), " ")
 }
 
-// Says fails the test for each of the words that the CLI's output lacks.
+// Says fails the test for each of words that the CLI's output does not contain.
 func Says(t *testing.T, output string, words ...string) {
 	t.Helper()
 	for _, each := range words {
 		if !strings.Contains(Unwrap(output), each) {
-			t.Errorf("the output does not say %q:\n%s", each, output)
+			t.Errorf("the output does not contain %q:\n%s", each, output)
 		}
 	}
 }
 
-// EmptyPlan fails the test where a plan would change something.
+// EmptyPlan fails the test if the plan is not empty.
 func EmptyPlan(t *testing.T, workspace *cli.Workspace) {
 	t.Helper()
 	if changes, output, err := workspace.Plan(context.Background()); err != nil || changes {

@@ -12,20 +12,20 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 )
 
-// Facts are what a test has to know about the template and the node, since a
-// real one has its own slots, sizes and bridges.
+// Facts describes the template and the node. Tests need it because slots, sizes and bridges vary
+// between real nodes.
 type Facts struct {
 	// BootDisk is the slot of the template's boot disk, such as scsi0.
 	BootDisk string
-	// Volume is its id, and Storage holds it.
+	// Volume is the boot disk's volume ID, and Storage its storage.
 	Volume, Storage string
 	// SizeGiB is its size in GiB, rounded up.
 	SizeGiB int
-	// Bridges are the node's, sorted; at least one.
+	// Bridges lists the node's bridges, sorted. There is at least one.
 	Bridges []string
 }
 
-// Facts asks the API.
+// Facts reads the facts through the API.
 func (target *Target) Facts(t *testing.T) Facts {
 	t.Helper()
 
@@ -39,7 +39,7 @@ func (target *Target) Facts(t *testing.T) Facts {
 		}
 	}
 	if facts.BootDisk == "" {
-		t.Fatalf("template %d boots from no disk: boot is %q", target.Template, config["boot"])
+		t.Fatalf("template %d has no boot disk: boot is %q", target.Template, config["boot"])
 	}
 	facts.Volume, _, _ = strings.Cut(config[facts.BootDisk], ",")
 	facts.Storage, _, _ = strings.Cut(facts.Volume, ":")
@@ -54,7 +54,7 @@ var (
 	size   = regexp.MustCompile(`size=(\d+)([KMGT])`)
 )
 
-// sizeGiB reads the size that PVE writes into a drive, rounded up to GiB.
+// sizeGiB returns the size in a drive's property string, rounded up to GiB.
 func sizeGiB(t *testing.T, drive string) int {
 	t.Helper()
 

@@ -13,22 +13,22 @@ import (
 	"time"
 )
 
-// server has the files of all tests of this process, each test's in a folder of its own.
+// server serves the files of all tests in this process, with one directory per test.
 var server struct {
 	sync.Mutex
 	url   string
 	files map[string]string
 }
 
-// Serve has files, by their names, where the target's nodes load them from, and returns
-// the URL of their folder. A real node reaches this machine at PROXMOX_FILE_SERVER, a host
-// and a port; without it the test is skipped.
+// Serve makes files, keyed by name, available for the target's nodes to download, and returns the
+// URL of their directory. A real node reaches this machine at PROXMOX_FILE_SERVER (host:port). If
+// that is unset, the test is skipped.
 func (target *Target) Serve(t *testing.T, files map[string]string) string {
 	t.Helper()
 	address := "127.0.0.1:0"
 	if target.Lab == nil {
 		if address = os.Getenv("PROXMOX_FILE_SERVER"); address == "" {
-			t.Skip("PROXMOX_FILE_SERVER names no address at which the nodes reach this machine")
+			t.Skip("PROXMOX_FILE_SERVER is not set to an address at which the nodes can reach this machine")
 		}
 	}
 	server.Lock()
@@ -36,7 +36,7 @@ func (target *Target) Serve(t *testing.T, files map[string]string) string {
 	if server.files == nil {
 		_, port, err := net.SplitHostPort(address)
 		Must(t, err)
-		// It ends with the process.
+		// The server runs until the process exits.
 		of := httptest.Server{Listener: listen(t, port), Config: &http.Server{Handler: http.HandlerFunc(answer)}} //nolint:gosec // A test's own.
 		of.Start()
 		server.files = map[string]string{}
@@ -52,7 +52,7 @@ func (target *Target) Serve(t *testing.T, files map[string]string) string {
 	return server.url + folder
 }
 
-// listen waits for a port: the tests of another package keep it until they end.
+// listen waits for a port to become free. Another package's tests may hold it until they end.
 func listen(t *testing.T, port string) net.Listener {
 	t.Helper()
 	for begun := time.Now(); ; time.Sleep(time.Second) {

@@ -12,9 +12,9 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// Here puts this target's names into a text that has the lab's: its nodes, storages,
-// templates of containers and its second bridge. Configurations are written for the
-// lab, and go through it on their way to the CLI.
+// Here replaces the lab's names in a text with this target's: nodes, storages, container templates
+// and the second bridge. Test configurations are written for the lab and translated on their way to
+// the CLI.
 func (target *Target) Here(text string) string {
 	if target.here == nil {
 		return text
@@ -23,8 +23,8 @@ func (target *Target) Here(text string) string {
 	return target.here.Replace(text)
 }
 
-// namesOf are a real node's names for what the lab has. Where it has no storage of a
-// kind, the one for disks stands for it.
+// namesOf maps the lab's names to those of a real node. If the node has no storage of some kind,
+// its disk storage is used instead.
 func namesOf(t *testing.T, target *Target) *strings.Replacer {
 	t.Helper()
 	disks := cmp.Or(os.Getenv("PROXMOX_STORAGE"), "local")
@@ -32,7 +32,7 @@ func namesOf(t *testing.T, target *Target) *strings.Replacer {
 	seeds := cmp.Or(os.Getenv("PROXMOX_SEED_STORAGE"), "local")
 	container := cmp.Or(os.Getenv("PROXMOX_CONTAINER_TEMPLATE"), "local:vztmpl/none")
 	names := []string{
-		seeds + ":", seeds + ":", // What is here already stays: it may end as the lab's name does.
+		seeds + ":", seeds + ":", // Keep a name that is already translated: it may end with the lab's name.
 		"local-lvm", disks, "local-zfs", disks, "shared-nfs", shared, `"seeds"`, `"` + seeds + `"`, "seeds:", seeds + ":",
 		"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst", container,
 		"local:vztmpl/debian-13-standard_13.1-2_amd64.tar.zst", cmp.Or(os.Getenv("PROXMOX_CONTAINER_TEMPLATE_2"), container),
@@ -47,7 +47,7 @@ func namesOf(t *testing.T, target *Target) *strings.Replacer {
 	return strings.NewReplacer(names...)
 }
 
-// Nodes are the cluster's, the test's own first; three at most.
+// Nodes returns up to three of the cluster's nodes, starting with the test's own.
 func (target *Target) Nodes(t *testing.T) []string {
 	t.Helper()
 	var nodes []struct {
@@ -65,20 +65,20 @@ func (target *Target) Nodes(t *testing.T) []string {
 	return names[:min(len(names), 3)]
 }
 
-// NewOn is [New] for a test that needs a number of nodes; where there are fewer, it is
-// skipped.
+// NewOn is [New] for a test that needs a minimum number of nodes. The test is skipped if there are
+// fewer.
 func NewOn(t *testing.T, number int, lab ...pvelab.Options) *Target {
 	t.Helper()
 	target := New(t, lab...)
 	if nodes := target.Nodes(t); len(nodes) < number {
-		t.Skipf("needs a cluster of %d nodes, and there is %s", number, strings.Join(nodes, " and "))
+		t.Skipf("needs a cluster of %d nodes, but found only %s", number, strings.Join(nodes, " and "))
 	}
 
 	return target
 }
 
-// UpTo is how many guests or rules a test makes that wants a number of them: a real
-// node gets ten at most.
+// UpTo returns how many guests or rules a test should create if it wants number of them. On a real
+// node, the limit is ten.
 func (target *Target) UpTo(number int) int {
 	if target.Lab == nil {
 		return min(number, 10)

@@ -14,21 +14,21 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 )
 
-// idsPerTest is how many ids of a real node's range one test gets; the largest
-// test makes twenty VMs and some strangers.
+// idsPerTest is how many VMIDs of a real node's range one test gets. The largest test creates
+// twenty VMs and some unmanaged guests.
 const idsPerTest = 40
 
-// parts hands out parts of a real node's range, since tests run in parallel
-// and the next free id of one would be in the way of another. Those of other
-// packages are processes of their own: the lock of a file keeps them apart.
+// parts allocates blocks of a real node's VMID range, so that parallel tests do not compete for the
+// next free VMID. Other packages' tests run in separate processes, so each block is guarded by a
+// file lock.
 var parts = struct {
 	sync.Mutex
 	taken map[int]*os.File
 }{taken: map[int]*os.File{}}
 
-// takeIDs takes a part of the range "first-last" for one test. One that holds a guest is
-// passed over, since the sweep would destroy it: it is somebody's, or what a test could
-// not remove.
+// takeIDs reserves a block of the range "first-last" for one test. It skips blocks that contain a
+// guest, which the sweep would destroy: the guest belongs to someone else, or a test failed to
+// remove it.
 func (target *Target) takeIDs(t *testing.T, text string) {
 	t.Helper()
 
@@ -58,7 +58,8 @@ func (target *Target) takeIDs(t *testing.T, text string) {
 
 		return
 	}
-	t.Fatalf("PROXMOX_VMID_RANGE %s has no %d ids left for this test: widen it, destroy what is in it, or run fewer tests in parallel (-parallel, -p)",
+	t.Fatalf("PROXMOX_VMID_RANGE %s has no block of %d free VMIDs for this test: widen it, destroy the guests in it, or run fewer tests "+
+		"in parallel (-parallel, -p)",
 		text, idsPerTest)
 }
 
@@ -70,8 +71,8 @@ func (target *Target) holdsGuests(t *testing.T) bool {
 	return slices.ContainsFunc(guests, func(guest byhand.Guest) bool { return target.Mine(guest.VMID) })
 }
 
-// lockPart returns nil where another process has the part. The lock goes with
-// the process.
+// lockPart returns nil if another process holds the block. The lock is released when the process
+// exits.
 func lockPart(first int) (*os.File, error) {
 	name := filepath.Join(os.TempDir(), fmt.Sprintf("proxmox-acctest-%d.lock", first))
 	file, err := os.OpenFile(name, os.O_CREATE|os.O_RDWR, 0o600) //nolint:gosec // A name of our own.

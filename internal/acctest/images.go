@@ -10,8 +10,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 )
 
-// SeedStorage is a storage of the node that takes ISO images and that tests may
-// fill: the lab's own, or on a real node what PROXMOX_SEED_STORAGE names.
+// SeedStorage returns a storage that accepts ISO images and that tests may fill: the lab's own or,
+// on a real node, PROXMOX_SEED_STORAGE.
 func (target *Target) SeedStorage(t *testing.T) string {
 	t.Helper()
 	if target.Lab != nil {
@@ -19,14 +19,14 @@ func (target *Target) SeedStorage(t *testing.T) string {
 	}
 	storage := os.Getenv("PROXMOX_SEED_STORAGE")
 	if storage == "" {
-		t.Skip("PROXMOX_SEED_STORAGE names no storage for seeds")
+		t.Skip("PROXMOX_SEED_STORAGE is not set")
 	}
 
 	return storage
 }
 
-// LocalStorage is a storage that each node has for itself, and that takes ISO images or does
-// not. In a real cluster the tests' own storages are shared, and may take anything.
+// LocalStorage returns a non-shared storage that accepts ISO images or, if iso is false, one that
+// does not. In a real cluster, the tests' own storages are shared and may accept any content.
 func (target *Target) LocalStorage(t *testing.T, iso bool) string {
 	t.Helper()
 	var storages []struct {
@@ -54,7 +54,7 @@ func (target *Target) Images(t *testing.T, storage string) []byhand.Image {
 	return target.ImagesOn(t, target.Node, storage)
 }
 
-// ImagesOn is [Target.Images] of another node.
+// ImagesOn is [Target.Images] for another node.
 func (target *Target) ImagesOn(t *testing.T, node, storage string) []byhand.Image {
 	t.Helper()
 	volume := target.Here(storage + ":")

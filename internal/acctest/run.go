@@ -25,16 +25,17 @@ func Factories() map[string]func() (tfprotov6.ProviderServer, error) {
 	}
 }
 
-// Workspace returns a folder in which the real CLI runs the provider: for what
-// [Factories] cannot show, such as signals, kills, logs and the number of calls of one
-// command. The provider is a process of its own where a command is started to be stopped,
-// and where the test has set its environment.
+// Workspace returns a directory in which the real CLI runs the provider. Use it for what
+// [Factories] cannot test, such as signals, kills, logs and the call count of one command. The
+// provider runs as a separate process if a command is started in order to be stopped, or if the
+// test has set its environment.
 func (target *Target) Workspace(t *testing.T) *cli.Workspace {
 	t.Helper()
 
 	workspace, err := cli.New(cli.Options{
 		Dir: t.TempDir(), CLI: cliPath(t), Provider: providerBinary(t), Source: Source, Here: target.Here, Attach: attach(t),
-		// Between the CLI and a provider that it starts; a quarter of what such a run costs.
+		// TLS between the CLI and a provider that it starts accounts for a quarter of such a run's
+		// cost.
 		Env: []string{"TF_DISABLE_PLUGIN_TLS=1"},
 	})
 	Must(t, err)
@@ -42,7 +43,7 @@ func (target *Target) Workspace(t *testing.T) *cli.Workspace {
 	return workspace
 }
 
-// cliPath is the CLI that terraform-plugin-testing uses too.
+// cliPath returns the CLI that terraform-plugin-testing also uses.
 func cliPath(t *testing.T) string {
 	t.Helper()
 
@@ -54,7 +55,7 @@ func cliPath(t *testing.T) string {
 			return path
 		}
 	}
-	t.Fatal("neither terraform nor tofu is on PATH: run `make acc`, which builds OpenTofu where there is none")
+	t.Fatal("neither terraform nor tofu is on PATH: run `make acc`, which builds OpenTofu if needed")
 
 	return ""
 }
@@ -65,8 +66,7 @@ var build struct {
 	err  error
 }
 
-// providerBinary builds the provider once per test process. The folder goes
-// with [Main].
+// providerBinary builds the provider once per test process. [Main] removes its directory.
 func providerBinary(t *testing.T) string {
 	t.Helper()
 
@@ -90,7 +90,7 @@ func providerBinary(t *testing.T) string {
 // Main runs a package's tests and removes the provider that they built. Call
 // it from TestMain.
 func Main(m *testing.M) {
-	// terraform-plugin-testing serves the provider under hashicorp/ otherwise.
+	// Otherwise terraform-plugin-testing serves the provider under hashicorp/.
 	namespace, _, _ := strings.Cut(Source, "/")
 	if err := os.Setenv("TF_ACC_PROVIDER_NAMESPACE", namespace); err != nil {
 		panic(err)

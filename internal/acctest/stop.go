@@ -13,10 +13,10 @@ import (
 	"terraform-provider-proxmox/internal/acctest/proxy"
 )
 
-// StopAt runs a command of the CLI and stops it at one of the provider's calls, when
-// PVE has done that and before its answer, which never comes. How it is stopped says
-// [cli.Process.KillProvider], [cli.Process.Kill] or [cli.Process.Interrupt]. It returns
-// what was printed, and false if the command came to its end before that call.
+// StopAt runs a CLI command and stops it at one of the provider's calls, after PVE has processed
+// the call. The response is never delivered. stop is [cli.Process.KillProvider], [cli.Process.Kill]
+// or [cli.Process.Interrupt]. StopAt returns the output, and false if the command ended before that
+// call.
 func (target *Target) StopAt(t *testing.T, workspace *cli.Workspace, at proxy.Fault, stop func(*cli.Process) error, args ...string) (output string, stopped bool) {
 	t.Helper()
 	running, ended := make(chan *cli.Process, 1), make(chan struct{})
@@ -42,18 +42,19 @@ func (target *Target) StopAt(t *testing.T, workspace *cli.Workspace, at proxy.Fa
 	return output, true
 }
 
-// Settle waits until PVE has ended what it does to the guests in the test's ids: it
-// goes on when the provider is killed.
+// Settle waits until PVE has finished its work on the guests in the test's VMID range. That work
+// continues after the provider is killed.
 func (target *Target) Settle(t *testing.T) {
 	t.Helper()
 	for begun := time.Now(); !target.idle(t, time.Since(begun) > 5*time.Second); time.Sleep(byhand.Pause(begun)) {
 		if time.Since(begun) > 5*time.Minute {
-			t.Fatal("PVE's tasks do not end")
+			t.Fatal("timed out waiting for PVE's tasks to end")
 		}
 	}
 }
 
-// idle reports whether nothing is at work. With late, a stub that has no task by now gets none.
+// idle reports whether no work is in progress. If late is set, a stub without a task is assumed
+// never to get one.
 func (target *Target) idle(t *testing.T, late bool) bool {
 	t.Helper()
 	ctx := context.Background()
@@ -76,10 +77,10 @@ func (target *Target) idle(t *testing.T, late bool) bool {
 		}
 		Must(t, target.Hand.Call(ctx, http.MethodGet, "/nodes/"+node+"/tasks", byhand.Params{"source": "active"}, &tasks))
 		for _, task := range tasks {
-			if stubs && strings.HasSuffix(task.Type, "clone") { // It has the template's id.
+			if stubs && strings.HasSuffix(task.Type, "clone") { // A clone task has the template's VMID.
 				return false
 			}
-			var vmid int // A moved volume's task is 20000-mp0>20001-mp0.
+			var vmid int // The task ID of a volume move is 20000-mp0>20001-mp0.
 			if _, err := fmt.Sscanf(task.ID, "%d", &vmid); err == nil && target.Mine(vmid) {
 				return false
 			}
@@ -89,5 +90,5 @@ func (target *Target) idle(t *testing.T, late bool) bool {
 	return true
 }
 
-// Mine reports whether an id is one of the test's.
+// Mine reports whether a VMID is in the test's range.
 func (target *Target) Mine(vmid int) bool { return vmid >= target.First && vmid <= target.Last }

@@ -1,10 +1,10 @@
-// Package acctest runs the provider with a real Terraform or OpenTofu against
-// a Proxmox VE: the embedded lab, or a real node named by the environment.
+// Package acctest runs the provider with a real Terraform or OpenTofu against Proxmox VE: the
+// embedded lab, or a real node configured in the environment.
 //
-// What a test asserts it reads back over the API, so that the same tests hold on
-// both. The provider reaches either through a proxy, which counts its calls and breaks
-// them on demand; see [Target.Proxy]. What only the lab can do is in [Target.Lab]; a
-// test that needs it says why, in [OnlyLab].
+// Tests read what they assert back through the API, so the same tests work on both. The provider
+// connects through a proxy, which counts its calls and injects faults on demand; see
+// [Target.Proxy]. Features that only the lab has are in [Target.Lab]. A test that needs them gives
+// its reason to [OnlyLab].
 package acctest
 
 import (
@@ -26,36 +26,35 @@ import (
 
 // Target is the Proxmox VE that a test runs against.
 type Target struct {
-	// Endpoint is the proxy's. CAFile trusts the Proxmox VE's own endpoints, too.
+	// Endpoint is the proxy's URL. CAFile also trusts PVE's own endpoints.
 	Endpoint string
 	// Direct is the endpoint behind the proxy.
 	Direct      string
 	TokenID     string
 	TokenSecret string
 	CAFile      string
-	// Proxy stands between the provider and the API: faults, kills and call counts.
+	// Proxy sits between the provider and the API, for faults, kills and call counts.
 	Proxy *proxy.Proxy
-	// Node is where guests are made, Template what they are cloned from.
+	// Node is where guests are created, and Template is the VMID they are cloned from.
 	Node     string
 	Template int
-	// First and Last bound the ids that this test may use. No other test uses
-	// them at the same time.
+	// First and Last delimit the VMIDs that this test may use. No other test uses them at the same
+	// time.
 	First, Last int
 	// Lab is nil on a real node.
 	Lab *pvelab.Lab
-	// Hand makes bare API calls with the same token, beside the proxy.
+	// Hand sends raw API calls with the same token, bypassing the proxy.
 	Hand *byhand.Hand
 
 	// here is nil on a lab; see [Target.Here].
 	here *strings.Replacer
 }
 
-// labSpeed makes a lab's clone of a few seconds take some tens of milliseconds.
+// labSpeed shortens a clone of a few seconds to tens of milliseconds.
 const labSpeed = 50
 
-// New returns the target named by PROXMOX_ENDPOINT and its companions, or
-// starts a lab of its own for this test, with the options that are given. Without
-// TF_ACC the test is skipped.
+// New returns the target configured by PROXMOX_ENDPOINT and related variables, or starts a
+// dedicated lab with the given options. Without TF_ACC, the test is skipped.
 func New(t *testing.T, lab ...pvelab.Options) *Target {
 	t.Helper()
 	if os.Getenv("TF_ACC") == "" {
@@ -68,7 +67,7 @@ func New(t *testing.T, lab ...pvelab.Options) *Target {
 	return startLab(t, append(lab, pvelab.Options{})[0])
 }
 
-// OnlyLab is [New] for a test of what cannot be had of a real node; see [NeedLab].
+// OnlyLab is [New] for a test that cannot run on a real node; see [NeedLab].
 func OnlyLab(t *testing.T, reason string, lab ...pvelab.Options) *Target {
 	t.Helper()
 	NeedLab(t, reason)
@@ -76,7 +75,7 @@ func OnlyLab(t *testing.T, reason string, lab ...pvelab.Options) *Target {
 	return New(t, lab...)
 }
 
-// NeedLab skips a test on a real node, and says why.
+// NeedLab skips a test on a real node, with the given reason.
 func NeedLab(t *testing.T, reason string) {
 	t.Helper()
 	if os.Getenv("PROXMOX_ENDPOINT") != "" {
@@ -84,8 +83,8 @@ func NeedLab(t *testing.T, reason string) {
 	}
 }
 
-// EachVersion runs a test against each version of PVE that the lab plays, or once
-// against the real node.
+// EachVersion runs a test against each PVE version that the lab simulates, or once against the real
+// node.
 func EachVersion(t *testing.T, test func(t *testing.T, target *Target), lab ...pvelab.Options) {
 	t.Helper()
 	if os.Getenv("PROXMOX_ENDPOINT") != "" {
@@ -142,7 +141,7 @@ func realNode(t *testing.T) *Target {
 	return target
 }
 
-// reached gives the target its hand, and puts the proxy between it and the provider.
+// reached creates the target's raw API client and starts the proxy in front of the API.
 func reached(t *testing.T, target *Target, ca []byte) *Target {
 	t.Helper()
 
@@ -164,7 +163,7 @@ func reached(t *testing.T, target *Target, ca []byte) *Target {
 	return target
 }
 
-// sweep removes what a failed test left in its ids on a real node.
+// sweep removes the guests that a failed test left in its VMID range on a real node.
 func (target *Target) sweep(t *testing.T) {
 	t.Helper()
 
@@ -181,20 +180,19 @@ func (target *Target) sweep(t *testing.T) {
 		}
 		switch err := target.Hand.Destroy(ctx, guest.VMID); {
 		case err != nil && guest.IsStub():
-			t.Logf("PVE has left the empty entry %d: unlock and destroy it on %s", guest.VMID, guest.Node)
+			t.Logf("PVE left behind the empty guest %d: unlock and destroy it on %s", guest.VMID, guest.Node)
 		case err != nil:
 			t.Errorf("sweeping guest %d: %v", guest.VMID, err)
 		}
 	}
 }
 
-// Foreign is an id inside the range for a stranger's guest. It lies in the
-// middle: ids are given upward from the highest in use, so that a stranger at
-// the end would leave none.
+// Foreign returns a VMID inside the range for an unmanaged guest. It is in the middle, because
+// VMIDs are allocated upward from the highest one in use, so a guest at the end would leave none.
 func (target *Target) Foreign(offset int) int { return target.First + idsPerTest/2 + offset }
 
-// Narrowed returns the target without its last id, and that id: for a guest that is
-// outside the provider's range, and still swept after the test.
+// Narrowed returns the target without its last VMID, and that VMID. Use it for a guest that is
+// outside the provider's range but still swept after the test.
 func (target *Target) Narrowed() (inner *Target, outside int) {
 	narrow := *target
 	narrow.Last--
@@ -224,7 +222,8 @@ provider "proxmox" {
 		target.First, target.Last, target.Node, strings.Join(extra, "\n  "))
 }
 
-// Sites renders the variable sites of examples/two-sites: how each target is reached.
+// Sites renders the variable sites of examples/two-sites, with the connection settings of each
+// target.
 func Sites(targets map[string]*Target) string {
 	var sites []string
 	for name, site := range targets {
@@ -239,13 +238,13 @@ func required(t *testing.T, name string) string {
 	t.Helper()
 	value := os.Getenv(name)
 	if value == "" {
-		t.Fatalf("%s has to be set beside PROXMOX_ENDPOINT", name)
+		t.Fatalf("%s must be set along with PROXMOX_ENDPOINT", name)
 	}
 
 	return value
 }
 
-// Long skips a test in a short round, and otherwise runs it in parallel with others.
+// Long skips a test under -short, and otherwise runs it in parallel with others.
 func Long(t *testing.T, reason string) {
 	t.Helper()
 	if testing.Short() {

@@ -1,8 +1,7 @@
-// Package byhand makes bare API calls, as an operator at the web interface or
-// with curl would. Tests and the demo use it to do what the provider must then
-// notice. It is deliberately no user of the provider's own client: the client
-// refuses to touch guests it does not own, and a mistake shared by both would
-// stay hidden.
+// Package byhand sends raw API calls, as an operator would with the web interface or curl. Tests
+// and the demo use it to make changes that the provider must then detect. It deliberately does not
+// use the provider's client, because that client rejects changes to unmanaged guests, and because a
+// bug shared by both would stay hidden.
 package byhand
 
 import (
@@ -20,15 +19,15 @@ import (
 	"time"
 )
 
-// Hand is one operator: an endpoint and what signs the calls.
+// Hand is one operator's client: an endpoint and credentials.
 type Hand struct {
 	endpoint string
 	headers  map[string]string
 	client   *http.Client
 }
 
-// New returns a hand for an endpoint such as https://pve1:8006. An empty caPEM
-// means the system's roots.
+// New returns a client for an endpoint such as https://pve1:8006. An empty caPEM selects the
+// system's root CAs.
 func New(endpoint, tokenID, tokenSecret string, caPEM []byte) (*Hand, error) {
 	hand, err := anonymous(endpoint, caPEM)
 	if err != nil {
@@ -39,8 +38,8 @@ func New(endpoint, tokenID, tokenSecret string, caPEM []byte) (*Hand, error) {
 	return hand, nil
 }
 
-// Login returns a hand that signed in by password. Some things PVE allows to
-// root@pam so signed in and to no token, such as skiplock.
+// Login returns a client that has logged in with a password. PVE allows some things, such as
+// skiplock, only to root@pam logged in this way, and never to a token.
 func Login(ctx context.Context, endpoint, user, password string, caPEM []byte) (*Hand, error) {
 	hand, err := anonymous(endpoint, caPEM)
 	if err != nil {
@@ -65,7 +64,7 @@ func anonymous(endpoint string, caPEM []byte) (*Hand, error) {
 	if len(caPEM) > 0 {
 		tlsConfig.RootCAs = x509.NewCertPool()
 		if !tlsConfig.RootCAs.AppendCertsFromPEM(caPEM) {
-			return nil, errors.New("the CA holds no certificate")
+			return nil, errors.New("the CA contains no certificate")
 		}
 	}
 
@@ -73,17 +72,17 @@ func anonymous(endpoint string, caPEM []byte) (*Hand, error) {
 		endpoint: strings.TrimSuffix(endpoint, "/"),
 		headers:  map[string]string{},
 		client: &http.Client{
-			// PVE closes a connection that was idle for five seconds. A change that meets
-			// that is lost, and is never sent again by itself.
+			// PVE closes a connection after five idle seconds. A change sent at that moment is
+			// lost, and is not retried automatically.
 			Transport: &http.Transport{TLSClientConfig: tlsConfig, IdleConnTimeout: 2 * time.Second}, Timeout: time.Minute,
 		},
 	}, nil
 }
 
-// Params are the parameters of one call by PVE's names; booleans are 0 and 1.
+// Params are the parameters of one call, by PVE's names. Booleans are 0 and 1.
 type Params map[string]any
 
-// StatusError is an answer other than 2xx. Text is PVE's own.
+// StatusError is a non-2xx response. Text is PVE's message.
 type StatusError struct {
 	Status int
 	Text   string
@@ -92,8 +91,8 @@ type StatusError struct {
 // Error implements error.
 func (e *StatusError) Error() string { return fmt.Sprintf("%d %s", e.Status, e.Text) }
 
-// Call makes one request below /api2/json and decodes the data of its answer
-// into out, unless out is nil. An answer other than 2xx is a *StatusError.
+// Call sends one request below /api2/json and decodes the response's data into out, unless out is
+// nil. A non-2xx response returns a *StatusError.
 func (h *Hand) Call(ctx context.Context, method, path string, params Params, out any) error {
 	form := url.Values{}
 	for name, value := range params {
@@ -128,16 +127,15 @@ func (h *Hand) Call(ctx context.Context, method, path string, params Params, out
 		case <-time.After(time.Second):
 		}
 		if request.GetBody != nil {
-			request.Body, _ = request.GetBody() // It is a string's, and never fails.
+			request.Body, _ = request.GetBody() // The body is a string, so this cannot fail.
 		}
 	}
 }
 
-// unheard reports whether a call may be made again, since nothing came of it, as on a busy
-// node: PVE's proxy did not get through to the daemon behind it, the daemon started no
-// task, or something else held the guest's lock. A broken pipe is a connection that the
-// daemon had closed before; what else is answered 596 it may have heard, so that only
-// reads are repeated.
+// unheard reports whether a call had no effect and can be retried. That happens on a busy node:
+// PVE's proxy did not reach its daemon, the daemon started no task, or something else held the
+// guest's lock. A broken pipe means that the daemon had already closed the connection. After any
+// other 596, the daemon may have received the call, so only reads are retried.
 func unheard(method string, err error) bool {
 	var answer *StatusError
 	if !errors.As(err, &answer) {
@@ -150,13 +148,13 @@ func unheard(method string, err error) bool {
 	return method == http.MethodGet || strings.Contains(answer.Text, "Broken pipe")
 }
 
-// locked reports whether PVE has waited in vain for a guest's lock, which the clean-up of
-// a VM that stopped may hold for half a minute.
+// locked reports whether PVE timed out waiting for a guest's lock. The cleanup after a VM stops may
+// hold that lock for half a minute.
 func locked(text string) bool {
 	return strings.Contains(text, "can't lock file") && strings.Contains(text, "got timeout")
 }
 
-// do signs and sends a request.
+// do authenticates and sends a request.
 func (h *Hand) do(request *http.Request, out any) error {
 	for name, value := range h.headers {
 		request.Header.Set(name, value)
@@ -200,9 +198,8 @@ func decode(answer *http.Response, out any) error {
 	return json.Unmarshal(body.Data, out)
 }
 
-// Task makes a call that starts a task, and waits until the task has ended. An
-// exit status other than OK or WARNINGS is an error. A task that did not get the guest's
-// lock is started again.
+// Task sends a call that starts a task, and waits for the task to end. An exit status other than OK
+// or WARNINGS is an error. A task that timed out on the guest's lock is retried.
 func (h *Hand) Task(ctx context.Context, method, path string, params Params) error {
 	for tries := 5; ; tries-- {
 		var upid string
@@ -220,7 +217,7 @@ func (h *Hand) Task(ctx context.Context, method, path string, params Params) err
 func (h *Hand) Wait(ctx context.Context, upid string) error {
 	fields := strings.Split(upid, ":")
 	if len(fields) < 3 {
-		return fmt.Errorf("%q is no UPID", upid)
+		return fmt.Errorf("%q is not a UPID", upid)
 	}
 	path := "/nodes/" + fields[1] + "/tasks/" + url.PathEscape(upid) + "/status"
 
@@ -246,8 +243,8 @@ func (h *Hand) Wait(ctx context.Context, upid string) error {
 	}
 }
 
-// Pause is how long to wait before looking again at what has been going on since begun. It
-// grows, since twenty looks a second by each test keep a real node from its work.
+// Pause returns the polling delay for an operation that started at begun. The delay grows, because
+// twenty polls per second from each test would overload a real node.
 func Pause(begun time.Time) time.Duration {
 	return min(10*time.Millisecond+time.Since(begun)/3, 2*time.Second)
 }

@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// Guest is one line of the cluster's list of guests.
+// Guest is an entry in the cluster's list of guests.
 type Guest struct {
 	VMID     int    `json:"vmid"`
 	Node     string `json:"node"`
@@ -19,18 +19,18 @@ type Guest struct {
 	Template int    `json:"template"`
 	Lock     string `json:"lock"`
 	Pool     string `json:"pool"`
-	// Status is "unknown" until pvestatd has told of the guest.
+	// Status is "unknown" until pvestatd has reported the guest.
 	Status string `json:"status"`
 }
 
-// IsStub reports whether a guest of a node's list is the empty, locked entry that PVE writes
-// before it starts the task that makes it. A busy node fails to start one task in some
-// hundreds ("got no worker upid"). The entry then stays, and no token can remove it.
+// IsStub reports whether a guest in a node's list is the empty, locked entry that PVE writes before
+// it starts the task that creates the guest. A busy node fails to start one task in a few hundred
+// ("got no worker upid"). The entry then remains, and no token can remove it.
 func (g Guest) IsStub() bool {
 	return g.Lock != "" && (g.Name == fmt.Sprint("VM ", g.VMID) || g.Name == fmt.Sprint("CT", g.VMID))
 }
 
-// Guests lists the guests that the token sees.
+// Guests lists the guests that are visible to the token.
 func (h *Hand) Guests(ctx context.Context) ([]Guest, error) {
 	var guests []Guest
 	err := h.Call(ctx, http.MethodGet, "/cluster/resources", Params{"type": "vm"}, &guests)
@@ -38,7 +38,7 @@ func (h *Hand) Guests(ctx context.Context) ([]Guest, error) {
 	return guests, err
 }
 
-// Node tells on which node a guest is; "" means that it is nowhere to be seen.
+// Node returns a guest's node, or "" if the guest is not listed.
 func (h *Hand) Node(ctx context.Context, vmid int) (string, error) {
 	guests, err := h.Guests(ctx)
 	if err != nil {
@@ -53,7 +53,7 @@ func (h *Hand) Node(ctx context.Context, vmid int) (string, error) {
 	return "", nil
 }
 
-// Config reads a VM's configuration; numbers come as text.
+// Config reads a VM's configuration. Numbers are returned as strings.
 func (h *Hand) Config(ctx context.Context, vmid int) (map[string]string, error) {
 	path, err := h.vmPath(ctx, vmid)
 	if err != nil {
@@ -128,7 +128,7 @@ func (h *Hand) Power(ctx context.Context, vmid int, command string) error {
 	return h.Task(ctx, http.MethodPost, path+"/status/"+command, nil)
 }
 
-// Clone copies a VM or a template in full to the id and waits for it.
+// Clone creates a full clone of a VM or template and waits for it.
 func (h *Hand) Clone(ctx context.Context, source, vmid int, name string, extra Params) error {
 	path, err := h.vmPath(ctx, source)
 	if err != nil {
@@ -140,7 +140,7 @@ func (h *Hand) Clone(ctx context.Context, source, vmid int, name string, extra P
 	return h.Task(ctx, http.MethodPost, path+"/clone", params)
 }
 
-// CreateVM makes an empty VM without disks and waits for it.
+// CreateVM creates an empty VM without disks and waits for it.
 func (h *Hand) CreateVM(ctx context.Context, node string, vmid int, params Params) error {
 	all := Params{"vmid": vmid, "memory": 64}
 	maps.Copy(all, params)
@@ -148,8 +148,7 @@ func (h *Hand) CreateVM(ctx context.Context, node string, vmid int, params Param
 	return h.Task(ctx, http.MethodPost, "/nodes/"+node+"/qemu", all)
 }
 
-// Destroy stops and deletes a guest, whoever it belongs to. One that is not
-// there is no error.
+// Destroy stops and deletes a guest, regardless of its owner. A missing guest is not an error.
 func (h *Hand) Destroy(ctx context.Context, vmid int) error {
 	guest, err := h.guest(ctx, vmid)
 	if errors.Is(err, errNoGuest) {
@@ -159,7 +158,7 @@ func (h *Hand) Destroy(ctx context.Context, vmid int) error {
 		return err
 	}
 	if err := h.Task(ctx, http.MethodPost, guest.Path()+"/status/stop", nil); err != nil && guest.Type == "qemu" {
-		return err // A container that does not run cannot be stopped.
+		return err // Only for a VM, because stopping a stopped container always fails.
 	}
 
 	return h.Task(ctx, http.MethodDelete, guest.Path(), nil)
@@ -167,7 +166,7 @@ func (h *Hand) Destroy(ctx context.Context, vmid int) error {
 
 var errNoGuest = errors.New("no such guest")
 
-// Path is the guest's in the API.
+// Path returns the guest's API path.
 func (g Guest) Path() string { return fmt.Sprintf("/nodes/%s/%s/%d", g.Node, g.Type, g.VMID) }
 
 func (h *Hand) guest(ctx context.Context, vmid int) (Guest, error) {
@@ -184,7 +183,7 @@ func (h *Hand) guest(ctx context.Context, vmid int) (Guest, error) {
 	return Guest{}, fmt.Errorf("guest %d: %w", vmid, errNoGuest)
 }
 
-// Pool is the pool that a guest is in, "" for none.
+// Pool returns a guest's pool, or "" if it has none.
 func (h *Hand) Pool(ctx context.Context, vmid int) (string, error) {
 	guest, err := h.guest(ctx, vmid)
 	return guest.Pool, err
@@ -200,11 +199,11 @@ func (h *Hand) vmPath(ctx context.Context, vmid int) (string, error) {
 	return guest.Path(), nil
 }
 
-// LiveVMs lists the VMs of every node as they are now. The cluster's own list
-// may be ten seconds old and lack the names of new guests.
+// LiveVMs lists the current VMs of every node. The cluster's own list may be ten seconds old and
+// lack the names of new guests.
 func (h *Hand) LiveVMs(ctx context.Context) ([]Guest, error) { return h.live(ctx, "qemu") }
 
-// LiveGuests is [Hand.LiveVMs] with the containers.
+// LiveGuests is like [Hand.LiveVMs] but includes containers.
 func (h *Hand) LiveGuests(ctx context.Context) ([]Guest, error) { return h.live(ctx, "qemu", "lxc") }
 
 func (h *Hand) live(ctx context.Context, kinds ...string) ([]Guest, error) {
@@ -243,8 +242,8 @@ func (h *Hand) list(ctx context.Context, node, kind string) ([]Guest, error) {
 	return guests, err
 }
 
-// List reads a list of guests or of what storages hold. It asks again after a 500: a list
-// fails as a whole, in many wordings, when anybody's guest is destroyed or stopped meanwhile.
+// List reads a list of guests or of storage content. It retries after a 500, because the whole list
+// fails, with various messages, if any guest is destroyed or stopped during the call.
 func (h *Hand) List(ctx context.Context, path string, params Params, out any) error {
 	for tries := 20; ; tries-- {
 		err := h.Call(ctx, http.MethodGet, path, params, out)

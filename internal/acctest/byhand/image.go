@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Image is one line of a storage's list of ISO images. Size is in bytes.
+// Image is an entry in a storage's list of ISO images. Size is in bytes.
 type Image struct {
 	VolID string `json:"volid"`
 	Size  int64  `json:"size"`
@@ -28,7 +28,7 @@ func (h *Hand) DeleteImage(ctx context.Context, node, volid string) error {
 	return h.Task(ctx, http.MethodDelete, "/nodes/"+node+"/storage/"+storage+"/content/"+url.PathEscape(volid), nil)
 }
 
-// UploadImage puts a file where the image of that volume id is, or would be.
+// UploadImage creates or overwrites the image with the given volume ID.
 func (h *Hand) UploadImage(ctx context.Context, node, volid string, content []byte) error {
 	storage, name, _ := strings.Cut(volid, ":")
 	var body bytes.Buffer

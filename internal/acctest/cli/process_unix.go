@@ -11,17 +11,17 @@ import (
 	"syscall"
 )
 
-// ownGroup keeps a Ctrl-C at the terminal of the tests, or a signal to their
-// process group, away from the CLI and its provider.
+// ownGroup shields the CLI and its provider from a Ctrl-C in the tests' terminal and from signals
+// to the tests' process group.
 func ownGroup(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 }
 
-// ErrNoProvider says that no provider process of the workspace runs.
-var ErrNoProvider = errors.New("no provider process runs")
+// ErrNoProvider means that the workspace has no running provider process.
+var ErrNoProvider = errors.New("no provider process is running")
 
-// KillProvider kills the provider with SIGKILL and leaves the CLI alone. It finds
-// it in /proc, hence on Linux only; elsewhere it returns errors.ErrUnsupported.
+// KillProvider kills the provider with SIGKILL and leaves the CLI running. It finds the process in
+// /proc, so it works only on Linux. Elsewhere it returns errors.ErrUnsupported.
 func (p *Process) KillProvider() error {
 	entries, err := os.ReadDir("/proc")
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 )
 
-// State is what is looked at of a state.
+// State holds the parts of a state that tests inspect.
 type State struct {
 	Outputs map[string]struct {
 		Value any `json:"value"`
@@ -23,11 +23,11 @@ type Resource struct {
 	Mode    string
 	Tainted bool
 	Values  map[string]any
-	// Identity is nil where the CLI knows no identities.
+	// Identity is nil if the CLI does not support identities.
 	Identity map[string]any
 }
 
-// State reads the workspace's state from its file, which costs no run of the CLI.
+// State reads the workspace's state file directly, without running the CLI.
 func (w *Workspace) State() (State, error) {
 	raw, err := os.ReadFile(filepath.Join(w.dir, "terraform.tfstate"))
 	// The CLI creates the file when it locks it, and may be killed before it writes.
@@ -50,7 +50,7 @@ func (w *Workspace) State() (State, error) {
 		}
 	}
 	if err := json.Unmarshal(raw, &file); err != nil {
-		return State{}, fmt.Errorf("the state: %w", err)
+		return State{}, fmt.Errorf("parsing the state: %w", err)
 	}
 
 	state := file.State
@@ -73,7 +73,7 @@ func (w *Workspace) State() (State, error) {
 	return state, nil
 }
 
-// index is the end of an address: [0] of a resource with count, ["a"] with for_each.
+// index returns an address's suffix: [0] with count, ["a"] with for_each.
 func index(key any) string {
 	switch key := key.(type) {
 	case nil:

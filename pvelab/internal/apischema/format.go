@@ -12,7 +12,7 @@ import (
 //go:embed formats.json
 var formatsJSON []byte
 
-// PropertyFormats returns the keys of the property strings that the schema only names.
+// PropertyFormats returns the keys of the property strings that the schema refers to only by name.
 var PropertyFormats = sync.OnceValue(readPropertyFormats)
 
 func readPropertyFormats() map[string]map[string]*Property {
@@ -23,7 +23,7 @@ func readPropertyFormats() map[string]map[string]*Property {
 	return all
 }
 
-// Properties returns the keys of a property string, nil for any other format.
+// Properties returns the keys of a property string, or nil for any other format.
 func (f Format) Properties() map[string]*Property {
 	if f.Keys != nil {
 		return f.Keys
@@ -36,7 +36,7 @@ func KnownFormat(name string) bool {
 	return formats.Known(name) || Format{Name: name}.Properties() != nil
 }
 
-// checkFormat checks a value against a format. A format that is not known accepts all.
+// checkFormat checks a value against a format. An unknown format accepts any value.
 func checkFormat(f Format, value, path string, dialect Dialect) error {
 	keys := f.Properties()
 	if keys == nil {
@@ -49,8 +49,8 @@ func checkFormat(f Format, value, path string, dialect Dialect) error {
 	return formats.CheckProperties(f.Name, parsed)
 }
 
-// setDialect points a method's formats to those of its version of PVE, and pve-qm-ide,
-// the format of a cdrom, to that of the IDE drives.
+// setDialect points a method's formats to those of its PVE version, and resolves pve-qm-ide, the
+// format of cdrom, to that of the IDE drives.
 func (m *Method) setDialect(dialect Dialect) {
 	m.dialect = dialect
 	older := map[string]bool{"pve-vm-cpu-conf": !dialect.NestedVirtFlag, "pve-priv-list": !dialect.AgentPrivileges}

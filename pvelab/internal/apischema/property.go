@@ -9,8 +9,7 @@ import (
 	"terraform-provider-proxmox/pvelab/internal/formats"
 )
 
-// Property is a schema of PVE's: of a parameter, of an object, or of one key of
-// a property string.
+// Property is PVE's schema for a parameter, an object, or one key of a property string.
 type Property struct {
 	Type       string               `json:"type"`
 	Properties map[string]*Property `json:"properties"`
@@ -32,7 +31,7 @@ type Property struct {
 	variants
 }
 
-// closed reports whether properties that the schema does not name are refused.
+// closed reports whether properties that are not in the schema are rejected.
 func (p *Property) closed() bool { return string(p.Additional) == "0" }
 
 // scalar is a JSON number or string, kept as its text.
@@ -70,7 +69,7 @@ func (f *Format) UnmarshalJSON(raw []byte) error {
 	return json.Unmarshal(raw, &f.Keys)
 }
 
-// pattern is a regular expression in Perl's spelling, anchored at both ends.
+// pattern is a regular expression in Perl syntax, anchored at both ends.
 type pattern struct{ re *regexp.Regexp }
 
 // UnmarshalJSON compiles the pattern.
@@ -93,9 +92,8 @@ var (
 	longRangeRE = regexp.MustCompile(`\{0,\d{4,}\}`)
 )
 
-// fromPerl rewrites what Go spells differently: the modifiers of a stringified
-// qr// and open-ended repetition; it gives up bounds above a thousand, which Go
-// cannot hold.
+// fromPerl translates to Go syntax the modifiers of a stringified qr// and open-ended repetition.
+// It drops repetition limits of a thousand or more, which is Go's maximum.
 func fromPerl(perl string) string {
 	perl = perlGroupRE.ReplaceAllStringFunc(perl, func(m string) string {
 		if strings.Contains(m, "i") {
@@ -104,12 +102,12 @@ func fromPerl(perl string) string {
 		return "(?:"
 	})
 	perl = strings.ReplaceAll(perl, `\0`, `\x00`)
-	perl = strings.ReplaceAll(perl, `\w\d\s]`, `\pL\w\s]`) // Perl's \w has all letters: the alias of a vnet shows it.
+	perl = strings.ReplaceAll(perl, `\w\d\s]`, `\pL\w\s]`) // Perl's \w matches all Unicode letters, as a vnet's alias shows.
 	perl = openRangeRE.ReplaceAllString(perl, "{0,$1}")
 	return longRangeRE.ReplaceAllString(perl, "*")
 }
 
-// lookup finds the schema of a key, indexed ones included.
+// lookup returns the schema of a key, including indexed keys.
 func lookup(props map[string]*Property, key string) *Property {
 	if p := props[key]; p != nil {
 		return p

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// ParsePropertyString reads PVE's "key=value,…" by its nested schema. The error
-// carries PVE's text.
+// ParsePropertyString parses PVE's "key=value,…" according to its nested schema. Errors have PVE's
+// text.
 func ParsePropertyString(keys map[string]*Property, data, path string, dialect Dialect) (map[string]string, error) {
 	ps := &propertyString{keys: keys, values: map[string]any{}, dialect: dialect}
 	for _, part := range strings.Split(data, ",") {
@@ -32,7 +32,7 @@ func ParsePropertyString(keys map[string]*Property, data, path string, dialect D
 	return out, nil
 }
 
-// formatError is how an exception with per-field errors reads as text.
+// formatError renders an exception with per-field errors as PVE does.
 func formatError(fields map[string]string) error {
 	var b strings.Builder
 	b.WriteString("format error")
@@ -82,7 +82,7 @@ func (ps *propertyString) pair(key, value string) error {
 	return nil
 }
 
-// bare takes a value without key for the schema's default key.
+// bare assigns a value without a key to the schema's default key.
 func (ps *propertyString) bare(value string) error {
 	if ps.defaultKey != "" {
 		return fmt.Errorf("duplicate key in comma-separated list property: %s", ps.defaultKey)
@@ -105,8 +105,8 @@ func (ps *propertyString) bare(value string) error {
 	return nil
 }
 
-// lenient reads the words that property strings accept for a boolean; plain
-// parameters take 0 and 1 only.
+// lenient normalizes the words that property strings accept as booleans. Plain parameters accept
+// only 0 and 1.
 func lenient(p *Property, value string) string {
 	if p == nil || p.Type != "boolean" {
 		return value

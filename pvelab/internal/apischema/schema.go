@@ -13,11 +13,11 @@ import (
 //go:embed *.jsonl
 var schemaFiles embed.FS
 
-// Dialect is how the versions of PVE differ in verifying parameters.
+// Dialect describes how PVE versions differ in verifying parameters.
 type Dialect struct {
-	// BareBooleans has a property string's default key accept "yes" and "on", too.
+	// BareBooleans makes a property string's default key also accept "yes" and "on".
 	BareBooleans bool
-	// RequiredByText chooses the newer text for a parameter that another one requires.
+	// RequiredByText selects the newer message for a missing parameter that another one requires.
 	RequiredByText bool
 	// NestedVirtFlag allows the CPU flag nested-virt.
 	NestedVirtFlag bool
@@ -25,7 +25,7 @@ type Dialect struct {
 	AgentPrivileges bool
 }
 
-// Schema is PVE's API: also of what the lab does not serve.
+// Schema describes PVE's whole API, including methods that the lab does not serve.
 type Schema struct {
 	// Methods are keyed by HTTP method and path, such as "GET /version".
 	Methods map[string]*Method
@@ -44,13 +44,13 @@ type Method struct {
 	dialect     Dialect
 }
 
-// Permissions is a method's check: a kind of user, or an expression.
+// Permissions is a method's permission check: a kind of user, or an expression.
 type Permissions struct {
 	User  string `json:"user"`
 	Check []any  `json:"check"`
 }
 
-// RootIndex is the one method that PVE's schema leaves out.
+// RootIndex is the only method that PVE's schema omits.
 const RootIndex = "GET /"
 
 // Read reads the embedded schema of a major version of PVE.

@@ -2,8 +2,7 @@ package apischema
 
 import "maps"
 
-// variants is a schema whose parameters depend on a type: PVE writes the rules of
-// HA that way.
+// variants is a schema whose parameters depend on a type property. PVE uses it for HA rules.
 type variants struct {
 	AllOf        []*Property `json:"allOf"`
 	OneOf        []*Property `json:"oneOf"`
@@ -12,8 +11,7 @@ type variants struct {
 	Instance     string      `json:"instance-type"`
 }
 
-// chosen is the schema of a call's parameters: the variants that its type names,
-// joined.
+// chosen returns the schema for a call's parameters, by merging the variants that its type selects.
 func (p *Property) chosen(raw map[string]any) *Property {
 	if p.AllOf == nil && p.OneOf == nil {
 		return p
@@ -33,7 +31,8 @@ func (p *Property) chosen(raw map[string]any) *Property {
 	return out
 }
 
-// variantOf is how errors name the variant that has a property, "" for one that all have.
+// variantOf returns the prefix by which errors name a property's variant, or "" for a property
+// common to all variants.
 func (p *Property) variantOf(name string, raw map[string]any) string {
 	for _, part := range p.AllOf {
 		if variant := part.variantOf(name, raw); variant != "" {

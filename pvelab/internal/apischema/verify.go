@@ -12,7 +12,7 @@ import (
 
 const (
 	textUnknown = "property is not defined in schema and the schema does not allow additional properties"
-	// TextMissing is the error of a required parameter that is absent.
+	// TextMissing is the error for a missing required parameter.
 	TextMissing = "property is missing and it is not optional"
 )
 
@@ -22,8 +22,7 @@ type verification struct {
 	dialect Dialect
 }
 
-// add notes an error. PVE joins several of one field with a literal backslash
-// and n.
+// add records an error. PVE joins multiple errors for one field with a literal backslash and n.
 func (v *verification) add(path, text string) {
 	if path == "" {
 		path = "_root"
@@ -55,7 +54,7 @@ func (m *Method) Verify(raw map[string]any) (values map[string]any, failed map[s
 	return out, nil
 }
 
-// settle turns what JSON bodies can hold into what handlers read.
+// settle converts the values of a JSON body to the types that handlers read.
 func settle(value any) any {
 	switch t := value.(type) {
 	case bool:
@@ -101,7 +100,7 @@ func normalise(raw map[string]any, props map[string]*Property) map[string]any {
 	return out
 }
 
-// object checks the members of an object, aliases moved to their targets first.
+// object checks the members of an object, after moving aliases to their targets.
 func (v *verification) object(path string, props map[string]*Property, value map[string]any, closed bool) {
 	v.aliases(path, props, value)
 	for k, p := range props {
@@ -244,8 +243,7 @@ func perlRef(value any) string {
 	}
 }
 
-// text checks a scalar beyond its type. A failed format, pattern or length ends
-// the check; bounds and enumeration are both told.
+// text checks a scalar's constraints other than its type, and stops at the first one that fails.
 func (v *verification) text(path string, p *Property, value string) {
 	if err := checkFormat(p.Format, value, path, v.dialect); err != nil {
 		v.add(path, "invalid format - "+err.Error()+"\n")

@@ -14,13 +14,13 @@ const (
 	realmName = `[A-Za-z][A-Za-z0-9.\-_]+`
 	groupName = `[A-Za-z0-9.\-_]+`
 	poolPart  = `[A-Za-z0-9.\-_]+`
-	// maxUserName bounds user@realm.
+	// Length limits of user@realm.
 	minUserName, maxUserName = 3, 64
-	// maxPoolDepth is how deeply pools nest.
+	// maxPoolDepth is the maximum nesting depth of pools.
 	maxPoolDepth = 3
 )
 
-// registerAccessFormats registers those of pve-access-control.
+// registerAccessFormats registers the formats of pve-access-control.
 func registerAccessFormats() {
 	registerPattern("pve-realm", realmName, "value does not look like a valid realm")
 	registerPattern("pve-groupid", groupName, "group name '%s' contains invalid characters")

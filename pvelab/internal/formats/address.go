@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// smallestMask is the shortest prefix that PVE takes for a network.
+// smallestMask is the shortest network prefix that PVE accepts.
 const smallestMask = 8
 
-// registerAddressFormats registers those of addresses and networks.
+// registerAddressFormats registers the formats of addresses and networks.
 func registerAddressFormats() {
 	registerCheck("ipv4", isIPv4, "value does not look like a valid IPv4 address")
 	registerCheck("ipv6", isIPv6, "value does not look like a valid IPv6 address")

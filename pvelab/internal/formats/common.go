@@ -12,7 +12,7 @@ var NodeNameRE = regexp.MustCompile(`^[a-zA-Z0-9]([a-zA-Z0-9-]*[a-zA-Z0-9])?$`)
 
 const dnsName = `([a-zA-Z0-9]([a-zA-Z0-9-]*[a-zA-Z0-9])?\.)*[a-zA-Z0-9]([a-zA-Z0-9-]*[a-zA-Z0-9])?`
 
-// registerCommonFormats registers those of PVE::JSONSchema.
+// registerCommonFormats registers the formats of PVE::JSONSchema.
 func registerCommonFormats() {
 	registerFormat("string", func(string) error { return nil })
 	registerPattern("urlencoded", `[-%a-zA-Z0-9_.!~*'()]*`, "invalid urlencoded string: %s")
@@ -81,8 +81,7 @@ func checkVLAN(value string) error {
 	return nil
 }
 
-// registerPairs registers the maps of a migration, "source:target", one entry at
-// a time.
+// registerPairs registers the formats for one "source:target" entry of a migration's mappings.
 func registerPairs() {
 	for name, of := range map[string]string{"storage-pair": "pve-storage-id", "bridge-pair": "pve-bridge-id"} {
 		registerFormat(name, func(value string) error {
@@ -99,7 +98,7 @@ func registerPairs() {
 	}
 }
 
-// checkTimezone knows the areas of the time zone database, not every city.
+// checkTimezone checks only the area of a time zone, not the city.
 func checkTimezone(value string) error {
 	area, _, isZone := strings.Cut(value, "/")
 	areas := strings.Fields("Africa America Antarctica Arctic Asia Atlantic Australia Etc Europe Indian Pacific US")

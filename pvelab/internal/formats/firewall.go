@@ -25,12 +25,12 @@ var (
 		" echo-reply router-solicitation router-advertisement neighbor-solicitation neighbour-solicitation" +
 		" neighbor-advertisement neighbour-advertisement redirect")
 	conntrackHelpers = strings.Fields("amanda ftp irc netbios-ns pptp sane sip snmp tftp")
-	// ipProtocols are the names of a Debian's /etc/protocols.
+	// ipProtocols are the names in Debian's /etc/protocols.
 	ipProtocols = strings.Fields("ip hopopt icmp igmp ggp ipencap st tcp egp igp pup udp hmp xns-idp rdp iso-tp4 dccp xtp ddp" +
 		" idpr-cmtp ipv6 ipv6-route ipv6-frag idrp rsvp gre esp ah skip ipv6-icmp icmpv6 ipv6-nonxt ipv6-opts rspf vmtp" +
 		" eigrp ospf ax.25 ipip etherip encap pim ipcomp vrrp l2tp isis sctp fc mobility-header udplite mpls-in-ip" +
 		" manet hip shim6 wesp rohc ethernet mptcp")
-	// services are the commoner names of a Debian's /etc/services.
+	// services are the more common names in Debian's /etc/services.
 	services = strings.Fields("tcpmux echo discard systat daytime netstat qotd chargen ftp-data ftp fsp ssh telnet smtp time whois" +
 		" tacacs domain bootps bootpc tftp gopher finger http kerberos iso-tsap acr-nema pop3 sunrpc auth nntp ntp epmap" +
 		" netbios-ns netbios-dgm netbios-ssn imap2 snmp snmp-trap cmip-man cmip-agent mailq xdmcp bgp smux qmtp z3950 ipx" +
@@ -47,11 +47,11 @@ var (
 
 const (
 	maxPort = 65535
-	// maxPorts bounds a list of ports; a range counts as two.
+	// maxPorts limits a list of ports. A range counts as two.
 	maxPorts = 15
 )
 
-// registerFirewallFormats registers those of the firewall's rules.
+// registerFirewallFormats registers the formats of firewall rules.
 func registerFirewallFormats() {
 	registerFormat("IPorCIDR", checkIPorCIDR)
 	registerFormat("IPorCIDRorAlias", func(v string) error {
@@ -111,8 +111,8 @@ func checkIPorCIDR(v string) error {
 
 var portRangeRE = regexp.MustCompile(`^(\d+)(?::(\d+))?$`)
 
-// CheckPorts checks a list of ports, ranges and names of services, or of ICMP's
-// types where those may stand.
+// CheckPorts checks a list of ports, ranges and service names. If icmp is set, ICMP types are
+// allowed too.
 func CheckPorts(v string, icmp bool) error {
 	items := strings.Split(v, ",")
 	if slices.Contains(items, "") {
@@ -143,7 +143,7 @@ func CheckPorts(v string, icmp bool) error {
 	return nil
 }
 
-// checkRange checks a port, or two with a colon between, and counts them.
+// checkRange checks a port or a colon-separated range, and returns how many entries it counts as.
 func checkRange(first, last string) (int, error) {
 	from, err := strconv.Atoi(first)
 	if err != nil || from > maxPort {
@@ -167,8 +167,8 @@ const (
 	maxAliasName = 64
 )
 
-// CheckAddresses checks one end of a rule and returns its IP version, "" of a
-// name.
+// CheckAddresses checks a rule's source or destination and returns its IP version, or "" for an
+// alias or IP set.
 func CheckAddresses(v string) (string, error) {
 	switch {
 	case strings.HasPrefix(v, "+") && !strings.ContainsAny(v[1:], " \t\n"):
@@ -203,8 +203,8 @@ func CheckAddresses(v string) (string, error) {
 	return version, nil
 }
 
-// checkElement checks an address, a network or a range, in the words of the Perl
-// library that PVE reads them with.
+// checkElement checks an address, a network or a range. Its errors are those of the Perl library
+// that PVE uses.
 func checkElement(v string) error {
 	if first, last, isRange := strings.Cut(v, "-"); isRange {
 		return errors.Join(checkElement(first), checkElement(last))
@@ -233,7 +233,7 @@ func whyNoAddress(v string) string {
 	return fmt.Sprintf("Invalid chars in IP %s", address)
 }
 
-// IPVersion is "4" or "6", for an address or a network.
+// IPVersion returns "4" or "6" for an address or a network.
 func IPVersion(cidr string) string {
 	if strings.Contains(cidr, ":") {
 		return "6"

@@ -9,14 +9,14 @@ import (
 	"strings"
 )
 
-// formats are the checks of single values, and propertyChecks those of a property string
-// as a whole, by the format's name.
+// formats holds the checks of single values, and propertyChecks those of whole property strings, by
+// format name.
 var (
 	formats        = map[string]func(string) error{}
 	propertyChecks = map[string]func(map[string]string) error{}
 )
 
-// OlderSuffix ends the name of a format as it was in PVE 8, where PVE 9 has changed it.
+// OlderSuffix marks the PVE 8 variant of a format that changed in PVE 9.
 const OlderSuffix = "@older"
 
 func init() {
@@ -29,12 +29,12 @@ func init() {
 	registerSDNFormats()
 }
 
-// registerFormat names a check of a parameter's text. The error's text is what
-// PVE shows after "invalid format - ".
+// registerFormat registers a check for a parameter's value. The error text is what PVE shows after
+// "invalid format - ".
 func registerFormat(name string, check func(value string) error) { formats[name] = check }
 
-// registerPattern names a regular expression; text is PVE's refusal, in which %s
-// stands for the value.
+// registerPattern registers a regular expression. text is PVE's error message, with %s for the
+// value.
 func registerPattern(name, expr, text string) {
 	re := regexp.MustCompile("^(?:" + expr + ")$")
 	registerFormat(name, func(value string) error {
@@ -45,7 +45,7 @@ func registerPattern(name, expr, text string) {
 	})
 }
 
-// refusal is a format's error: PVE's text with the value in its place.
+// refusal returns PVE's error message with the value substituted.
 func refusal(text, value string) error {
 	return errors.New(strings.ReplaceAll(text, "%s", value))
 }
@@ -77,24 +77,24 @@ func CheckProperties(name string, values map[string]string) error {
 	return nil
 }
 
-// Known reports whether [Check] knows a format.
+// Known reports whether [Check] supports a format.
 func Known(name string) bool {
 	base := strings.TrimSuffix(strings.TrimSuffix(name, "-list"), "-opt")
 	return formats[name] != nil || formats[base] != nil
 }
 
-// Base is a format's name without [OlderSuffix].
+// Base returns a format's name without [OlderSuffix].
 func Base(name string) string { return strings.TrimSuffix(name, OlderSuffix) }
 
-// SplitList splits at commas, semicolons, blanks and NULs, and drops what is
-// empty, as PVE::Tools::split_list does.
+// SplitList splits at commas, semicolons, whitespace and NULs, and drops empty elements, like
+// PVE::Tools::split_list.
 func SplitList(s string) []string {
 	return strings.FieldsFunc(s, func(r rune) bool {
 		return r == ',' || r == ';' || r == 0 || r == ' ' || r == '\t' || r == '\n' || r == '\r'
 	})
 }
 
-// number is the value of digits that a pattern has matched; 0 for none.
+// number parses digits that a pattern has matched. It returns 0 for an empty string.
 func number(digits string) int {
 	n, _ := strconv.Atoi(digits)
 	return n

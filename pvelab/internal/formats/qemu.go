@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// registerQemuFormats registers those of qemu-server and pve-container.
+// registerQemuFormats registers the formats of qemu-server and pve-container.
 func registerQemuFormats() {
 	registerFormat("pve-volume-id-or-absolute-path", checkVolumeOrPath)
 	registerFormat("pve-volume-id-or-qm-path", func(value string) error {
@@ -75,7 +75,7 @@ func checkMountPath(value string) error {
 	return nil
 }
 
-// cpuFlags are what a VM may switch, in the order in which PVE names them.
+// cpuFlags are the flags that a VM may toggle, in the order that PVE lists them.
 var (
 	cpuFlags = strings.Fields("aes amd-no-ssb amd-ssbd hv-evmcs hv-tlbflush ibpb md-clear nested-virt pcid " +
 		"pdpe1gb spec-ctrl ssbd virt-ssbd")

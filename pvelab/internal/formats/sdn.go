@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// registerSDNFormats registers the formats of SDN. Ids have patterns of their own in 9.
+// registerSDNFormats registers the SDN formats. In PVE 9, IDs have their own patterns.
 func registerSDNFormats() {
 	registerSDNID("zone", 8)
 	registerSDNID("vnet", 8)
@@ -42,7 +42,7 @@ func registerSDNID(what string, longest int) {
 	})
 }
 
-// SubnetCIDR is the network in a subnet's id: zone, network and mask.
+// SubnetCIDR returns the network of a subnet ID, which consists of zone, network and mask.
 func SubnetCIDR(id string) string {
 	_, rest, _ := strings.Cut(id, "-")
 	return strings.Replace(rest, "-", "/", 1)

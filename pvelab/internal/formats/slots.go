@@ -6,8 +6,8 @@ import (
 	"strconv"
 )
 
-// slots bounds the indexed properties, which the schema writes as "net[n]": the
-// number of slots of each. From qemu-server, pve-container and pve-manager.
+// slots is the number of slots of each indexed property, which the schema writes as "net[n]". The
+// numbers come from qemu-server, pve-container and pve-manager.
 var slots = map[string]int{
 	"ide": 4, "sata": 6, "scsi": 31, "virtio": 16, "unused": 256,
 	"net": 32, "ipconfig": 32, "hostpci": 16, "usb": 14,
@@ -17,8 +17,8 @@ var slots = map[string]int{
 
 var indexedRE = regexp.MustCompile(`^([a-z]+)(0|[1-9]\d*)$`)
 
-// Slot returns the bus of an indexed key, "net" of "net3". It reports false for any other
-// key, and for an index that the bus does not have.
+// Slot returns the bus of an indexed key, such as "net" for "net3". It returns false for any other
+// key, and for an index that is out of range.
 func Slot(key string) (bus string, ok bool) {
 	m := indexedRE.FindStringSubmatch(key)
 	if m == nil {

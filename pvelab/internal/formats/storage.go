@@ -7,8 +7,7 @@ import (
 	"strings"
 )
 
-// registerStorageFormats registers those of pve-storage, of backups, of
-// replication and of HA.
+// registerStorageFormats registers the formats of pve-storage, backups, replication and HA.
 func registerStorageFormats() {
 	registerID("pve-storage-id", "storage")
 	registerID("acme-plugin-id", "ACME plugin")
@@ -53,7 +52,7 @@ var (
 	weekdayRE = regexp.MustCompile(`(?i)^((mon|tue|wed|thu|fri|sat|sun)(-(mon|tue|wed|thu|fri|sat|sun))?|[0-7]|\*)$`)
 )
 
-// minVMID is the lowest id of a guest.
+// minVMID is the lowest valid VMID.
 const minVMID = 100
 
 func registerID(name, what string) {
@@ -86,8 +85,8 @@ func checkWeekday(value string) error {
 	return refusal("unable to parse day of week '%s'", value)
 }
 
-// calendarRE is a part of a calendar event: days of the week, a date, a time, or a word
-// for all of it.
+// calendarRE matches one part of a calendar event: weekdays, a date, a time, or a keyword such as
+// "daily".
 var calendarRE = regexp.MustCompile(`^(?i)(((mon|tue|wed|thu|fri|sat|sun)[a-z]*(\.\.|,|-)?)+|[\d*/:,.~-]+|utc|` +
 	`minutely|hourly|daily|weekly|monthly|quarterly|semi-?annually|yearly|annually)$`)
 

@@ -1,13 +1,13 @@
-// Package pveroles has the privileges and the built-in roles of Proxmox VE.
+// Package pveroles defines the privileges and built-in roles of Proxmox VE.
 package pveroles
 
 import "strings"
 
-// privilegeGroup is how PVE sorts the privileges of one category: what only root,
-// an administrator, a user, an auditor holds. The built-in roles follow from it.
+// privilegeGroup is PVE's split of one category's privileges into the levels root, administrator,
+// user and auditor. The built-in roles are derived from it.
 type privilegeGroup struct{ root, admin, user, audit []string }
 
-// privilegeGroups are those of pve-access-control.
+// privilegeGroups returns the groups that pve-access-control defines.
 func privilegeGroups(agentPrivileges bool) map[string]privilegeGroup {
 	groups := map[string]privilegeGroup{
 		"VM": {
@@ -44,7 +44,7 @@ func privilegeGroups(agentPrivileges bool) map[string]privilegeGroup {
 	return groups
 }
 
-// Builtin returns the privileges of each built-in role. agentPrivileges chooses PVE 9's,
+// Builtin returns the privileges of each built-in role. agentPrivileges selects the roles of PVE 9,
 // in which the VM.GuestAgent privileges replace VM.Monitor.
 func Builtin(agentPrivileges bool) map[string]map[string]bool {
 	roles := map[string]map[string]bool{}

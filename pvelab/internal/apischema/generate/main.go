@@ -1,10 +1,10 @@
-// Command generate writes the API schema that the lab embeds, from the one that a
-// node shows in its API viewer:
+// Command generate writes the API schema that the lab embeds, from the schema in a node's API
+// viewer:
 //
 //	curl -k https://NODE:8006/pve-docs/api-viewer/apidoc.js | go run ./pvelab/internal/apischema/generate pvelab/internal/apischema/9.jsonl
 //
-// It keeps each method's parameters, permissions and the node that runs it, and
-// leaves out all prose.
+// It keeps each method's parameters, permissions and the node that runs it, and omits all
+// descriptions.
 package main
 
 import (
@@ -41,14 +41,14 @@ func generate(source io.Reader, file string) error {
 	return os.WriteFile(file, out, 0o644) //nolint:gosec // a source file.
 }
 
-// folder is a path of the API with its methods by verb, and the paths below it.
+// folder is an API path with its methods by verb and its child paths.
 type folder struct {
 	Path     string                    `json:"path"`
 	Info     map[string]map[string]any `json:"info"`
 	Children []folder                  `json:"children"`
 }
 
-// extract returns the methods of an apidoc.js, one a line, by path and verb.
+// extract returns the methods in an apidoc.js, one per line, sorted by path and verb.
 func extract(raw []byte) ([]byte, error) {
 	_, after, found := bytes.Cut(raw, []byte("apiSchema = "))
 	if !found {
@@ -100,17 +100,17 @@ func methodOf(path string, info map[string]any) map[string]any {
 			method[key] = withoutProse(value)
 		}
 	}
-	// Tokens are allowed where nothing else is said.
+	// Tokens are allowed by default.
 	if info["allowtoken"] == json.Number("0") {
 		method["allowtoken"] = info["allowtoken"]
 	}
 	return method
 }
 
-// prose are the keys of a schema that only people read.
+// prose lists the schema keys that are only documentation.
 var prose = []string{"description", "verbose_description", "format_description", "typetext", "title"}
 
-// withoutProse returns a schema as it is, but for the prose in it.
+// withoutProse returns a schema without its documentation keys.
 func withoutProse(schema any) any {
 	switch schema := schema.(type) {
 	case []any:
@@ -123,7 +123,7 @@ func withoutProse(schema any) any {
 		}
 		for key, value := range schema {
 			if named, ok := value.(map[string]any); ok && (key == "properties" || key == "format") {
-				// These keys are names of parameters: one may be called title.
+				// These keys are parameter names, and one may be called "title".
 				for name := range named {
 					named[name] = withoutProse(named[name])
 				}

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// viewer has what an apidoc.js has: prose everywhere, a parameter that is called
-// as prose is, and the viewer's own code after the schema.
+// viewer is a miniature apidoc.js: descriptions everywhere, a parameter named like a documentation
+// key, and the viewer's own code after the schema.
 const viewer = `const apiSchema = [{"children": [
   {"path": "/b", "leaf": 1, "info": {
     "POST": {"method": "POST", "name": "add", "allowtoken": 0, "protected": 1, "description": "Adds.", "returns": {"type": "null"},
