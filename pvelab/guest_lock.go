@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// fileLock is a lock file of /var/lock/qemu-server: one writer or many readers.
+// fileLock is a lock file in /var/lock/qemu-server. It has one writer or many readers.
 type fileLock struct {
 	readers int
 	writer  bool
@@ -16,7 +16,7 @@ type fileLock struct {
 // lab's lock held.
 type guestLocks struct {
 	held map[int]*fileLock
-	// freed is closed, and made anew, whenever a lock is released.
+	// freed is closed and replaced whenever a lock is released.
 	freed chan struct{}
 }
 
@@ -52,7 +52,7 @@ func (s *guestLocks) release(vmid int, shared bool) {
 	s.freed = make(chan struct{})
 }
 
-// lockFile is the path of a guest's lock file on its node.
+// lockFile returns the path of a guest's lock file on its node.
 func (l *Lab) lockFile(vmid int) string {
 	if g := l.guests[vmid]; g != nil && g.kind == kindLXC {
 		return fmt.Sprintf("/run/lock/lxc/pve-config-%d.lock", vmid)
@@ -63,8 +63,8 @@ func (l *Lab) lockFile(vmid int) string {
 // lockTimeout is how long most operations wait for a guest's lock file.
 const lockTimeout = 10 * time.Second
 
-// awaitLock takes a guest's lock file or fails after a duration of PVE's. It is
-// called with the lab's lock held and lets go of it while it waits.
+// awaitLock acquires a guest's lock file, or fails after the simulated timeout. The caller must
+// hold the lab's lock, which is released while waiting.
 func (l *Lab) awaitLock(ctx context.Context, vmid int, shared bool, timeout time.Duration) error {
 	gotTimeout := fail("can't lock file '%s' - got timeout", l.lockFile(vmid))
 	late := time.NewTimer(l.clock.scale(timeout))
@@ -104,8 +104,8 @@ func (c *call) withLock(vmid int, step func() error) error {
 	return step()
 }
 
-// withLock runs a worker's step, which takes the lab's lock itself, under the
-// guest's lock file.
+// withLock runs a task's step under the guest's lock file. The step must take the lab's lock
+// itself.
 func (t *task) withLock(vmid int, step func() error) error {
 	return t.withLockFor(vmid, false, lockTimeout, step)
 }
@@ -131,8 +131,8 @@ func (t *task) withLockFor(vmid int, shared bool, timeout time.Duration, step fu
 	return step()
 }
 
-// sleepUnlocked waits for a duration of PVE's inside a handler without keeping
-// the rest of the lab waiting.
+// sleepUnlocked waits for a simulated duration inside a handler, releasing the lab's lock
+// meanwhile.
 func (c *call) sleepUnlocked(d time.Duration) error {
 	c.lab.mu.Unlock()
 	defer c.lab.mu.Lock()

@@ -26,8 +26,8 @@ func parseProps(s, defaultKey string) props {
 	return p
 }
 
-// print writes the parts as PVE rewrites a property string: the default key
-// first and bare, the others sorted.
+// print formats the property string as PVE does: the default key's value first and without its key,
+// then the others sorted.
 func (p props) print(defaultKey string) string {
 	var parts []string
 	if value, ok := p[defaultKey]; ok {
@@ -41,7 +41,7 @@ func (p props) print(defaultKey string) string {
 	return strings.Join(parts, ",")
 }
 
-// normalise turns the spellings of a boolean into 1 and 0.
+// normalise converts all spellings of a boolean to 1 or 0.
 func (p props) normalise(booleans map[string]bool) {
 	for key, value := range p {
 		if !booleans[key] {
@@ -58,7 +58,7 @@ func (p props) normalise(booleans map[string]bool) {
 
 var sizeRE = regexp.MustCompile(`^(\+)?(\d+(?:\.\d+)?)([KMGT])?(?:iB)?$`)
 
-// parseSize reads PVE's sizes ("2G", "512M", "1024") as bytes.
+// parseSize parses a PVE size ("2G", "512M", "1024") into bytes.
 func parseSize(s string) (bytes int64, relative, ok bool) {
 	m := sizeRE.FindStringSubmatch(s)
 	if m == nil {
@@ -74,7 +74,7 @@ func parseSize(s string) (bytes int64, relative, ok bool) {
 	return int64(n), m[1] == "+", true
 }
 
-// formatSize writes bytes in the largest unit that divides them, "0T" for none.
+// formatSize formats bytes in the largest unit that divides them evenly. Zero is "0T".
 func formatSize(bytes int64) string {
 	for _, unit := range []string{"", "K", "M", "G"} {
 		if bytes%1024 != 0 {

@@ -6,10 +6,9 @@ import (
 	"strings"
 )
 
-// checkTags asks for what changing a guest's tags needs: VM.Config.Options on the
-// guest itself, for which the pool that it is to be made in does not count, and
-// Sys.Modify on / for tags that are registered or not among those that users may
-// give.
+// checkTags checks the privileges for changing a guest's tags. It requires VM.Config.Options on the
+// guest itself; the pool that the guest is being created in does not count. Tags that are
+// registered or not allowed for users also require Sys.Modify on /.
 func (c *call) checkTags(vmid int, old, tags string) error {
 	if err := c.requireVM(vmid, "", "VM.Config.Options"); err != nil || c.can("/", "Sys.Modify") {
 		return err
@@ -23,7 +22,7 @@ func (c *call) checkTags(vmid int, old, tags string) error {
 	return nil
 }
 
-// mayTag reports whether those without Sys.Modify may give and take a tag.
+// mayTag reports whether a caller without Sys.Modify may add or remove a tag.
 func (c *call) mayTag(tag string) bool {
 	access := c.lab.tagAccess()
 	if slices.Contains(splitList(c.lab.clusterState.options["registered-tags"]), tag) {
@@ -51,8 +50,8 @@ func (c *call) seesTag(tag string) bool {
 	return false
 }
 
-// uniqueTags dedupes a list of tags, as the cluster's tag-style says: in lower case unless
-// it is case-sensitive, and sorted unless they are ordered as configured.
+// uniqueTags deduplicates a list of tags according to the cluster's tag-style: they are lowercased
+// unless case-sensitive is set, and sorted unless ordering is "config".
 func (l *Lab) uniqueTags(value string) string {
 	style := parsePairs(l.clusterState.options["tag-style"])
 	var tags []string

@@ -1,7 +1,8 @@
 package pvelab
 
-// settleTexts has a guest's texts be what PVE reads back from its file: one character above
-// U+00FF turns all of them into their UTF-8 bytes. Descriptions are percent-encoded there.
+// settleTexts converts a guest's values to what PVE reads back from its file: a single character
+// above U+00FF turns all of them into their UTF-8 bytes. Descriptions are exempt because they are
+// percent-encoded.
 func (g *guest) settleTexts() {
 	sections := append(mapValues(g.snapshots), g.conf, g.pending)
 	wide := false
@@ -22,7 +23,8 @@ func (g *guest) settleTexts() {
 	}
 }
 
-// describeSnapshot sets a snapshot's description as it reads back. Perl takes "0" for none.
+// describeSnapshot sets a snapshot's description as it reads back. Perl treats "0" as no
+// description.
 func (g *guest) describeSnapshot(snap guestConfig, text string) {
 	switch {
 	case text == "0" || ctDescription(text) == "":

@@ -11,41 +11,41 @@ import (
 	"time"
 )
 
-// haState is what the HA manager keeps in the lab.
+// haState is the lab's HA state.
 type haState struct {
 	ha *haManager
 }
 
-// haManager is the configuration of HA and what the manager made of it.
+// haManager is the HA configuration and the manager's status.
 type haManager struct {
 	// resources, groups and rules are /etc/pve/ha/*.cfg, by id.
 	resources     map[string]*haResource
 	groups, rules map[string]section
 	ruleOrder     []string
-	// services is the manager's status of the resources that it has seen.
+	// services is the manager's status for each resource that it has picked up.
 	services map[string]*haService
-	// commands wait for the manager's next round.
+	// commands are queued for the manager's next round.
 	commands []haCommand
-	// gone tells since when the manager misses a node.
+	// gone records when the manager first found each missing node offline.
 	gone map[string]time.Time
-	// master is the node whose manager is active, "" before HA was ever used.
+	// master is the node of the active manager, or "" if HA was never used.
 	master string
 	stamp  time.Time
-	// hangs keeps the manager from doing anything.
+	// hangs suspends the manager.
 	hangs bool
 }
 
 // section is a section of one of PVE's configuration files.
 type section map[string]string
 
-// haResource is a guest under HA. Its id is vm:110 or ct:110.
+// haResource is a guest managed by HA. Its ID has the form vm:110 or ct:110.
 type haResource struct {
 	kind string
 	vmid int
 	conf section
 }
 
-// haTypes are the types of HA resources by the kind of guest.
+// haTypes maps a guest kind to its HA resource type.
 var haTypes = map[string]string{kindQemu: "vm", kindLXC: "ct"}
 
 const (
@@ -54,7 +54,7 @@ const (
 	haDisabled = "disabled"
 	haIgnored  = "ignored"
 	haError    = "error"
-	// haMigrate is the manager's state of a service that moves to another node.
+	// haMigrate is the manager's state for a service that is moving to another node.
 	haMigrate = "migrate"
 )
 
@@ -83,8 +83,7 @@ func haIndex(c *call) (any, error) {
 	return subdirs("id", c.lab.index(words("status resources groups rules"), haRules, "rules")...), nil
 }
 
-// sid is the id of the resource that a call names; PVE also takes the guest's
-// alone.
+// sid returns the resource ID of a request. PVE also accepts a bare VMID.
 func (c *call) sid() (string, error) {
 	sid := c.params.str("sid")
 	if strings.Contains(sid, ":") {
@@ -98,10 +97,10 @@ func (c *call) sid() (string, error) {
 	return g.sid(), nil
 }
 
-// sid is the id of a guest's HA resource.
+// sid returns the ID of a guest's HA resource.
 func (g *guest) sid() string { return haTypes[g.kind] + ":" + strconv.Itoa(g.vmid) }
 
-// requested is the state that the configuration asks for.
+// requested returns the state that the configuration requests.
 func (r *haResource) requested() string {
 	switch state := r.conf["state"]; state {
 	case "", "enabled":
@@ -111,11 +110,11 @@ func (r *haResource) requested() string {
 	}
 }
 
-// haResource is a guest's resource, nil where HA does not know it.
+// haResource returns a guest's HA resource, or nil if it has none.
 func (l *Lab) haResource(g *guest) *haResource { return l.ha.resources[g.sid()] }
 
-// haManages reports whether power calls for a guest go to the HA manager: an
-// ignored resource is as if there were none.
+// haManages reports whether power calls for a guest go to the HA manager. An ignored resource is
+// treated as no resource.
 func (l *Lab) haManages(g *guest) bool {
 	r := l.haResource(g)
 	return r != nil && r.requested() != haIgnored
@@ -143,7 +142,7 @@ func haRead(c *call) (any, error) {
 	return c.lab.showHA(sid), nil
 }
 
-// showHA is a resource as the API shows it.
+// showHA returns a resource as the API shows it.
 func (l *Lab) showHA(sid string) map[string]any {
 	r := l.ha.resources[sid]
 	out := r.conf.show("max_restart", "max_relocate", "failback")
@@ -152,7 +151,7 @@ func (l *Lab) showHA(sid string) map[string]any {
 	return out
 }
 
-// show is a section as JSON, some of its values as numbers.
+// show formats a section for a response, with the given keys as numbers.
 func (s section) show(numbers ...string) map[string]any {
 	out := map[string]any{}
 	for k, v := range s {
@@ -164,7 +163,7 @@ func (s section) show(numbers ...string) map[string]any {
 	return out
 }
 
-// digest is that of resources.cfg.
+// digest returns the digest of resources.cfg.
 func (m *haManager) digest() string {
 	conf := map[string]section{}
 	for sid, r := range m.resources {
@@ -221,8 +220,8 @@ func haCreate(c *call) (any, error) {
 	return nothing(c)
 }
 
-// fill takes a call's parameters into a section, some left out, and deletes what
-// the call lists.
+// fill copies a request's parameters into a section, other than those in except, and removes the
+// keys listed in delete.
 func (c *call) fill(conf section, except ...string) {
 	for _, k := range c.params.names() {
 		if k != "delete" && k != "digest" && !slices.Contains(except, k) {
@@ -234,8 +233,8 @@ func (c *call) fill(conf section, except ...string) {
 	}
 }
 
-// checkGroup refuses a group where there are none any more, and one that does
-// not exist.
+// checkGroup rejects any group on versions that have replaced groups with rules, and a nonexistent
+// group in an update.
 func (c *call) checkGroup() error {
 	if !c.params.has("group") {
 		return nil
@@ -250,7 +249,7 @@ func (c *call) checkGroup() error {
 	return nil
 }
 
-// haOptions can all be taken away again.
+// haOptions are the options of a resource, all of which can be deleted.
 var haOptions = properties{optional: words("state group max_restart max_relocate failback comment")}
 
 func haUpdate(c *call) (any, error) {
@@ -283,7 +282,7 @@ func haUpdate(c *call) (any, error) {
 	return nothing(c)
 }
 
-// checkState refuses to do more with a service in error than to disable it.
+// checkState rejects any change to a service in the error state, except disabling it.
 func (m *haManager) checkState(sid, wanted string) error {
 	if s := m.services[sid]; s == nil || s.state != haError || wanted == haDisabled {
 		return nil
@@ -303,7 +302,7 @@ func haDelete(c *call) (any, error) {
 	return nothing(c)
 }
 
-// forget takes a resource out of HA, and out of the rules too when asked.
+// forget removes a resource from HA and, if rules is set, from the rules.
 func (m *haManager) forget(sid string, rules bool) {
 	delete(m.resources, sid)
 	if !rules {
@@ -317,7 +316,8 @@ func (m *haManager) forget(sid string, rules bool) {
 	}
 }
 
-// checkUnbound refuses to destroy a guest that HA or replication knows.
+// checkUnbound rejects destroying a guest that has an HA resource or a replication job, unless
+// purge is set.
 func (l *Lab) checkUnbound(g *guest, purge bool) error {
 	if purge {
 		return nil
@@ -333,7 +333,7 @@ func (l *Lab) checkUnbound(g *guest, purge bool) error {
 	return nil
 }
 
-// unbind takes a destroyed guest out of HA and replication.
+// unbind removes a destroyed guest from HA and replication.
 func (l *Lab) unbind(g *guest, log logger) {
 	maps.DeleteFunc(l.replications, func(_ string, j *replication) bool { return j.guest == g.vmid })
 	if l.haResource(g) != nil {

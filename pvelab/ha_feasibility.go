@@ -11,10 +11,10 @@ var haRuleTypes = map[string]properties{
 	"resource-affinity": {required: words("resources affinity"), optional: words("disable comment")},
 }
 
-// rulesByID are rules that count, by id, with what they are about.
+// rulesByID maps the IDs of enabled rules to their resources.
 type rulesByID map[string]nameSet
 
-// nameSet holds names.
+// nameSet is a set of names.
 type nameSet map[string]bool
 
 func setOf(names []string) nameSet {
@@ -25,7 +25,7 @@ func setOf(names []string) nameSet {
 	return out
 }
 
-// common counts what two sets share.
+// common returns the number of names in both sets.
 func (s nameSet) common(other nameSet) int {
 	n := 0
 	for name := range s {
@@ -36,11 +36,12 @@ func (s nameSet) common(other nameSet) int {
 	return n
 }
 
-// ruleConflicts are the reasons why rules cannot be obeyed, by rule. PVE makes no rule
-// that has one, and shows those that came about later.
+// ruleConflicts collects, by rule, the reasons why rules cannot be satisfied. PVE rejects a rule
+// with a conflict, and lists conflicts that arise later.
 type ruleConflicts struct {
 	rules map[string]section
-	// located, together and apart are the resources of the rules of each kind.
+	// located, together and apart are the node affinity rules and the positive and negative
+	// resource affinity rules.
 	located, together, apart rulesByID
 	found                    map[string][]string
 }
@@ -74,7 +75,7 @@ func (f *ruleConflicts) add(text string, ids ...string) {
 	}
 }
 
-// meeting are the rules that place one of the resources.
+// meeting returns the node affinity rules that contain any of the resources.
 func (f *ruleConflicts) meeting(resources nameSet) []string {
 	return slices.DeleteFunc(sortedKeys(f.located), func(id string) bool { return f.located[id].common(resources) == 0 })
 }
@@ -104,7 +105,7 @@ func (f *ruleConflicts) counts(clusterNodes int) {
 	}
 }
 
-// bundle is what several rules keep together, as they overlap.
+// bundle is a set of resources that overlapping positive affinity rules keep together.
 type bundle struct {
 	ids       []string
 	resources nameSet

@@ -10,12 +10,12 @@ import (
 )
 
 const (
-	// haRound is how often the manager looks, and each node's agent acts.
+	// haRound is how often the manager and each node's agent run.
 	haRound = 10 * time.Second
-	// fenceDelay is what passes until the manager takes a silent node for dead: its
-	// watchdog has reset it by then.
+	// fenceDelay is how long the manager waits before it treats an unresponsive node as dead. The
+	// node's watchdog has reset it by then.
 	fenceDelay = 2 * time.Minute
-	// haShutdown is how long a guest may take to shut down where nobody said.
+	// haShutdown is the default timeout for shutting down a guest.
 	haShutdown = time.Minute
 )
 
@@ -24,12 +24,12 @@ type haService struct {
 	state, node string
 	// running is set once the node's agent has reported a start.
 	running bool
-	// timeout is what a requested stop leaves the guest; 0 pulls the plug.
+	// timeout is the shutdown timeout of a requested stop. 0 means a hard stop.
 	timeout time.Duration
 	stop    *haCommand
-	// target is the node that it was asked to move to, "" for none.
+	// target is the node of a requested migration, or "".
 	target string
-	// busy is set while the agent works on it, result what became of the work.
+	// busy is set while the agent works on the service, and result is the outcome.
 	busy   bool
 	result haResult
 	failed int
@@ -50,19 +50,18 @@ type haCommand struct {
 	target  string
 }
 
-// HangHA keeps the HA manager from doing anything, or lets it go on: what is asked
-// of it waits.
+// HangHA suspends the HA manager, so that requests to it stay queued. Passing false resumes it.
 func (f *Faults) HangHA(hangs bool) { f.lab.locked(func() { f.lab.ha.hangs = hangs }) }
 
-// manageHA is the HA manager until ctx ends.
+// manageHA runs the HA manager until ctx is done.
 func (l *Lab) manageHA(ctx context.Context) {
 	for l.clock.Sleep(ctx, haRound) == nil {
 		l.locked(l.haStep)
 	}
 }
 
-// haStep is a round of the manager and of every node's agent. Without a quorum
-// nobody holds the locks that they need.
+// haStep runs one round of the manager and of every node's agent. Without quorum, none of them can
+// acquire its locks.
 func (l *Lab) haStep() {
 	m := l.ha
 	if m.hangs {
@@ -107,7 +106,7 @@ func (l *Lab) electMaster() {
 	}
 }
 
-// haMembers notes since when nodes are missing.
+// haMembers records when nodes went offline.
 func (l *Lab) haMembers() {
 	for name, n := range l.nodes {
 		switch _, missing := l.ha.gone[name]; {
@@ -119,13 +118,13 @@ func (l *Lab) haMembers() {
 	}
 }
 
-// isDead reports whether a node has been silent for so long that it was fenced.
+// isDead reports whether a node has been offline long enough to be fenced.
 func (l *Lab) isDead(node string) bool {
 	since, missing := l.ha.gone[node]
 	return missing && l.clock.Now().Sub(since) >= l.clock.scale(fenceDelay)
 }
 
-// admit takes in resources that are new and drops those that are gone or ignored.
+// admit adds services for new resources and drops those of deleted or ignored ones.
 func (m *haManager) admit(l *Lab) {
 	for sid, r := range m.resources {
 		g := l.guests[r.vmid]
@@ -144,12 +143,12 @@ func (m *haManager) admit(l *Lab) {
 	})
 }
 
-// become changes a service's state, which starts the agent's work anew.
+// become changes a service's state, which restarts the agent's work.
 func (s *haService) become(state string) {
 	s.state, s.running, s.result, s.failed = state, false, haPending, 0
 }
 
-// nextState is the manager's decision about one service.
+// nextState advances the manager's state machine for one service.
 func (l *Lab) nextState(sid string, s *haService) {
 	r := l.ha.resources[sid]
 	if g := l.guests[r.vmid]; g != nil {
@@ -177,7 +176,7 @@ func (l *Lab) nextState(sid string, s *haService) {
 		case haPending:
 		}
 	case haStopped, "recovery":
-		s.stop = nil // what is stopped already ignores the command
+		s.stop = nil // A stopped service ignores the command.
 		if wanted == haStarted {
 			s.become(haStarted)
 		}
@@ -188,8 +187,8 @@ func (l *Lab) nextState(sid string, s *haService) {
 	}
 }
 
-// nextStarted decides about a service that runs or is to run. A stop that was
-// asked for through the guest's own API changes the requested state.
+// nextStarted advances a service in the started state. A stop requested through the guest's own API
+// changes the requested state.
 func (l *Lab) nextStarted(r *haResource, s *haService) {
 	if r.requested() != haStarted {
 		s.become("request_stop")
@@ -214,7 +213,8 @@ func (l *Lab) nextStarted(r *haResource, s *haService) {
 	}
 }
 
-// attempts is how often a failed start is tried again before it is an error.
+// attempts returns how many times a failed start is retried before the service enters the error
+// state.
 func (r *haResource) attempts() int {
 	total := 0
 	for _, k := range []string{"max_restart", "max_relocate"} {
@@ -227,8 +227,8 @@ func (r *haResource) attempts() int {
 	return total
 }
 
-// recover moves a dead node's service to another one. What was running there is
-// not any more.
+// recover moves a dead node's service to another node. A guest that was running on the dead node is
+// stopped.
 func (l *Lab) recover(sid string, s *haService) {
 	s.become("recovery")
 	g := l.guests[l.ha.resources[sid].vmid]
@@ -242,7 +242,7 @@ func (l *Lab) recover(sid string, s *haService) {
 	}
 }
 
-// placeFor is the node that a resource is recovered to, "" where there is none.
+// placeFor returns the node to recover a resource to, or "" if there is none.
 func (l *Lab) placeFor(sid string) string {
 	nodes, strict := l.ha.preferred(sid)
 	best, bestPriority := "", -1
@@ -252,7 +252,7 @@ func (l *Lab) placeFor(sid string) string {
 			continue
 		}
 		if listed {
-			priority++ // any listed node before every other one
+			priority++ // Listed nodes rank above all unlisted ones.
 		}
 		if priority > bestPriority {
 			best, bestPriority = name, priority
@@ -261,7 +261,7 @@ func (l *Lab) placeFor(sid string) string {
 	return best
 }
 
-// act is what the agent of a service's node does about it.
+// act runs the agent of a service's node for that service.
 func (l *Lab) act(sid string, s *haService) {
 	n := l.nodes[s.node]
 	g := l.guests[l.ha.resources[sid].vmid]
@@ -294,11 +294,11 @@ func (l *Lab) act(sid string, s *haService) {
 	}
 }
 
-// migrateTask are the types of the tasks that migrate a guest.
+// migrateTask maps a guest kind to the type of its migration task.
 var migrateTask = map[string]string{kindQemu: "qmigrate", kindLXC: "vzmigrate"}
 
-// haWork runs a task of the agent's, and notes whether the guest is as it should be
-// afterwards.
+// haWork starts a task for the agent, and records afterward whether the guest reached the desired
+// state.
 func (l *Lab) haWork(g *guest, s *haService, typ string, work func(*task) error, done func() bool) {
 	s.busy = true
 	l.startTask(nil, g.node, typ, strconv.Itoa(g.vmid), func(t *task) error {
@@ -314,8 +314,7 @@ func (l *Lab) haWork(g *guest, s *haService, typ string, work func(*task) error,
 	})
 }
 
-// stopWorker shuts a guest down and pulls the plug after a timeout, at once where
-// that is 0.
+// stopWorker shuts a guest down and forces a stop after the timeout, or immediately if it is 0.
 func stopWorker(g *guest, timeout time.Duration) func(*task) error {
 	kind, vmid, node := g.kind, g.vmid, g.node
 	return func(t *task) error {
@@ -334,7 +333,7 @@ func stopWorker(g *guest, timeout time.Duration) func(*task) error {
 	}
 }
 
-// nextMigrate decides about a service that moves, or has.
+// nextMigrate advances a service in the migrate state.
 func (s *haService) nextMigrate(wanted string) {
 	if s.result == haPending {
 		return
@@ -348,8 +347,8 @@ func (s *haService) nextMigrate(wanted string) {
 	s.timeout = haShutdown
 }
 
-// moveWorker migrates a guest as HA's agent does: with its local disks, a container
-// by a restart.
+// moveWorker migrates a guest as the HA agent does: with its local disks, and a container in
+// restart mode.
 func (l *Lab) moveWorker(g *guest, target string) func(*task) error {
 	m := migration{lab: l, vmid: g.vmid, from: g.node, to: target, online: g.run != nil, withDisks: true}
 	if g.kind == kindLXC {
@@ -358,8 +357,8 @@ func (l *Lab) moveWorker(g *guest, target string) func(*task) error {
 	return m.work
 }
 
-// migrateByHA answers a migration of a guest that HA manages: its task only leaves
-// a request for the manager.
+// migrateByHA handles a migration of an HA-managed guest. Its task only queues a request for the
+// manager.
 func (c *call) migrateByHA(g *guest, target string) (any, error) {
 	text := fmt.Sprintf("Requesting HA migration for %s %d to node %s", g.typeName(), g.vmid, target)
 	return c.requestHA(g, "hamigrate", text, func() error {
@@ -368,8 +367,8 @@ func (c *call) migrateByHA(g *guest, target string) (any, error) {
 	}), nil
 }
 
-// askHA answers a power call for a guest that HA manages: its task only leaves a
-// request for the manager.
+// askHA handles a power call for an HA-managed guest. Its task only queues a request for the
+// manager.
 func (c *call) askHA(g *guest, what string, request func() error) (any, error) {
 	if c.params.has("overrule-shutdown") && c.params.boolean("overrule-shutdown") {
 		return nil, badParams(map[string]string{"overrule-shutdown": "Not applicable for HA resources."})
@@ -377,7 +376,7 @@ func (c *call) askHA(g *guest, what string, request func() error) (any, error) {
 	return c.requestHA(g, "ha"+what, fmt.Sprintf("Requesting HA %s for %s %d", what, g.typeName(), g.vmid), request), nil
 }
 
-// requestHA starts the task that leaves a request for the manager.
+// requestHA starts the task that queues a request for the manager.
 func (c *call) requestHA(g *guest, typ, text string, request func() error) string {
 	l := c.lab
 	return l.startTask(c, c.node, typ, strconv.Itoa(g.vmid), func(t *task) error {
@@ -396,7 +395,7 @@ func (c *call) requestHA(g *guest, typ, text string, request func() error) strin
 	})
 }
 
-// startByHA asks for the state started.
+// startByHA requests the state "started".
 func (c *call) startByHA(g *guest) (any, error) {
 	return c.askHA(g, "start", func() error {
 		r := c.lab.haResource(g)
@@ -408,8 +407,7 @@ func (c *call) startByHA(g *guest) (any, error) {
 	})
 }
 
-// stopByHA asks the manager to stop a guest within a timeout, at once where that
-// is 0.
+// stopByHA asks the manager to stop a guest within a timeout, or immediately if it is 0.
 func (c *call) stopByHA(g *guest, timeout time.Duration) (any, error) {
 	return c.askHA(g, "stop", func() error {
 		if !c.lab.haManages(g) {
@@ -420,7 +418,7 @@ func (c *call) stopByHA(g *guest, timeout time.Duration) (any, error) {
 	})
 }
 
-// managed is the guest that a power call names, where HA manages it, else nil.
+// managed returns the guest of a power call if HA manages it, or nil.
 func (c *call) managed() *guest {
 	g := c.lab.guests[c.params.integer("vmid")]
 	if g == nil || g.node != c.node || !c.lab.haManages(g) {

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// routeHAPlacement registers groups, which PVE 9 has turned into rules, and
-// rules.
+// routeHAPlacement registers the endpoints for HA groups and for the rules that replace them in PVE
+// 9.
 func (l *Lab) routeHAPlacement() {
 	const groups, rules = "/cluster/ha/groups", "/cluster/ha/rules"
 	l.handle("GET", groups, haGroupCall("index groups", haGroupList))
@@ -61,7 +61,7 @@ func haGroupCreate(c *call) (any, error) {
 	return nothing(c)
 }
 
-// haGroup is the group that a call names.
+// haGroup returns the group that the request names.
 func (c *call) haGroup() (section, error) {
 	conf := c.lab.ha.groups[c.params.str("group")]
 	if conf == nil {
@@ -155,7 +155,7 @@ func haRuleCreate(c *call) (any, error) {
 	return nothing(c)
 }
 
-// saveRule keeps a rule with a call's changes if it can be obeyed.
+// saveRule applies a request's changes to a rule and stores it, unless it has conflicts.
 func (c *call) saveRule(id string, rule section) error {
 	if err := c.checkRule(); err != nil {
 		return err
@@ -174,7 +174,7 @@ func (c *call) saveRule(id string, rule section) error {
 	return nil
 }
 
-// normaliseRule sorts what is a set, and leaves out what is empty.
+// normaliseRule sorts and deduplicates the resources and nodes, and drops an empty comment.
 func (s section) normaliseRule() {
 	for _, name := range []string{"resources", "nodes"} {
 		if entries := splitList(s[name]); len(entries) > 0 {
@@ -187,7 +187,7 @@ func (s section) normaliseRule() {
 	}
 }
 
-// checkRule refuses resources and nodes that do not exist, and none.
+// checkRule rejects nonexistent resources and nodes, and empty lists of either.
 func (c *call) checkRule() error {
 	for _, name := range []string{"resources", "nodes"} {
 		if c.params.has(name) && len(c.params.list(name)) == 0 {
@@ -233,7 +233,7 @@ func (c *call) changeRule(id string) error {
 	return c.saveRule(id, maps.Clone(old))
 }
 
-// dropEnabling forgets disable=0, as PVE does: a rule is enabled by deleting the setting.
+// dropEnabling ignores disable=0, as PVE does: a rule is enabled by deleting the option.
 func (c *call) dropEnabling() {
 	if !c.params.boolean("disable") {
 		delete(c.params, "disable")
@@ -250,7 +250,7 @@ func (m *haManager) dropRule(id string) {
 	m.ruleOrder = slices.DeleteFunc(m.ruleOrder, func(r string) bool { return r == id })
 }
 
-// priorities are the nodes of a list such as "pve1:2,pve2".
+// priorities parses a node list such as "pve1:2,pve2" into priorities by node.
 func priorities(nodes string) map[string]int {
 	out := map[string]int{}
 	for _, entry := range splitList(nodes) {
@@ -260,8 +260,8 @@ func priorities(nodes string) map[string]int {
 	return out
 }
 
-// preferred are the nodes that a group or a rule wants a resource on, and whether
-// it may run on no other.
+// preferred returns the nodes that a group or rule prefers for a resource, and whether the resource
+// is restricted to them.
 func (m *haManager) preferred(sid string) (nodes map[string]int, strict bool) {
 	if group := m.groups[m.resources[sid].conf["group"]]; group != nil {
 		return priorities(group["nodes"]), group["restricted"] == "1"

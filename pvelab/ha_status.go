@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// haStatus is what HA says of a guest in its status: whether it is managed, and
-// the manager's state of it, null before the manager has looked.
+// haStatus returns the HA part of a guest's status: whether it is managed, and the manager's state,
+// which is null until the manager picks up the resource.
 func (l *Lab) haStatus(g *guest) map[string]any {
 	out := map[string]any{"managed": 0}
 	if !l.haManages(g) {
@@ -22,7 +22,7 @@ func (l *Lab) haStatus(g *guest) map[string]any {
 	return out
 }
 
-// addHAState adds what lists show of a guest under HA: the manager's state, else
+// addHAState adds the hastate that lists show for an HA-managed guest: the manager's state, or else
 // the requested one.
 func (l *Lab) addHAState(g *guest, out map[string]any) {
 	r := l.haResource(g)
@@ -42,7 +42,7 @@ func haStatusIndex(c *call) (any, error) {
 	return subdirs("name", c.lab.index(names, haDisarming, "disarm-ha", "arm-ha")...), nil
 }
 
-// haActive is how long a time stamp of the manager's counts as recent.
+// haActive is how long the manager's timestamp counts as recent.
 const haActive = 30 * time.Second
 
 func haCurrent(c *call) (any, error) {
@@ -90,7 +90,7 @@ func haCurrent(c *call) (any, error) {
 	return out, nil
 }
 
-// agentStatus is what the HA agent of a node says of itself.
+// agentStatus returns the status of a node's HA agent.
 func (l *Lab) agentStatus(n *node) map[string]any {
 	state, stamp := "idle", l.ha.stamp
 	for _, s := range l.ha.services {
@@ -107,7 +107,7 @@ func (l *Lab) agentStatus(n *node) map[string]any {
 	}
 }
 
-// serviceStatus is a resource's entry in the status.
+// serviceStatus returns a resource's entry in the HA status.
 func (l *Lab) serviceStatus(sid string) map[string]any {
 	r, s := l.ha.resources[sid], l.ha.services[sid]
 	out := r.conf.show("max_restart", "max_relocate", "failback")
@@ -133,7 +133,7 @@ func (l *Lab) serviceStatus(sid string) map[string]any {
 	return out
 }
 
-// verboseState is the state with what is about to happen to it.
+// verboseState returns a service's state, taking a pending transition into account.
 func verboseState(r *haResource, s *haService) string {
 	wanted := r.requested()
 	switch {

@@ -1,13 +1,13 @@
-// Package pvelab simulates Proxmox VE in one process: the HTTPS API of a small
-// cluster with guests, storages, tasks, permissions and fault injection, for testing
-// any client of Proxmox VE.
+// Package pvelab is an in-process simulator of Proxmox VE (PVE) for testing any PVE client. It
+// serves the HTTPS API of a small cluster with guests, storages, tasks and permissions, and
+// supports fault injection.
 //
-// [New] builds a [Lab], Start and Close run it. A test sets it up with [Lab.Do], injects
-// faults with [Lab.Faults], controls its time with [Lab.Clock] and counts requests
+// [New] creates a [Lab], [Lab.Start] starts it and [Lab.Close] stops it. A test sets it up with
+// [Lab.Do], injects faults with [Lab.Faults], controls time with [Lab.Clock] and counts requests
 // with [Lab.Counters].
 //
-// Its behaviour follows PVE's published API schema and recorded exchanges, never
-// a client's expectations: nothing here imports the client.
+// The simulator follows PVE's published API schema and recorded API exchanges, never a client's
+// expectations. It does not import the provider's client.
 package pvelab
 
 import (
@@ -20,30 +20,30 @@ import (
 	"terraform-provider-proxmox/pvelab/internal/formats"
 )
 
-// Options describe the cluster that New builds.
+// Options configures the cluster that [New] creates. The zero value is a three-node PVE 9.2 cluster
+// with default content.
 type Options struct {
-	// Version is "9.2" (the default) or "8.4".
+	// Version is the PVE version to simulate: "9.2" (the default) or "8.4".
 	Version string
-	// Nodes are the node names; the first one answers at URL. Default pve1 to pve3.
+	// Nodes are the node names. The first node serves [Lab.URL]. Defaults to pve1, pve2 and pve3,
+	// or to pve1 with Standalone.
 	Nodes []string
-	// Standalone leaves out the cluster: one node, no name in /cluster/status.
+	// Standalone simulates a single node without a cluster, so /cluster/status has no cluster name.
 	Standalone bool
-	// Listen is the address of the first node's API. Default 127.0.0.1:0.
+	// Listen is the address of the first node's API. Defaults to 127.0.0.1:0.
 	Listen string
-	// Speed divides every duration the lab waits: 1 is real time, 100 a hundred
-	// times faster. Default 1.
+	// Speed divides every duration that the lab waits: 1 is real time, and 100 is a hundred times
+	// faster. Defaults to 1.
 	Speed float64
-	// NoTemplates leaves out the VM templates 9000 and 9001.
+	// NoTemplates omits the VM templates 9000 and 9001.
 	NoTemplates bool
-	// Empty leaves out all that the default lab comes with: storages,
-	// templates, files, and the tokens named in Token.
+	// Empty omits all default content: storages, templates, files, and the tokens of [Lab.Token].
 	Empty bool
-	// RootPassword is the password of root@pam. Default a random one.
+	// RootPassword is the password of root@pam. Defaults to a random password.
 	RootPassword string
 }
 
-// Lab is a running or startable cluster. All exported methods may be called
-// concurrently.
+// Lab is a simulated cluster, created by [New]. Its methods are safe for concurrent use.
 type Lab struct {
 	opts    Options
 	release release
@@ -54,11 +54,11 @@ type Lab struct {
 	counter *Counters
 	recent  *requestLog
 	server  *server
-	// questions are what clients' privileges were asked for.
+	// questions records the privilege checks made for clients.
 	questions *questions
 
-	// mu guards everything below. Handlers run with it held; task workers take
-	// it for each step through locked. A node that is cut off shares it.
+	// mu guards everything below. Handlers run with it held; task workers take it for each step
+	// through locked. The view of a node that is cut off shares it.
 	mu      *sync.Mutex
 	access  *accessControl
 	tasks   *taskStore
@@ -78,7 +78,8 @@ type Lab struct {
 	sdnState
 }
 
-// New builds a lab. It fails on an unknown version or node name.
+// New creates a lab without starting it. It fails on invalid options, such as an unknown version or
+// an invalid node name.
 func New(o Options) (*Lab, error) {
 	if err := o.fill(); err != nil {
 		return nil, err
@@ -159,33 +160,32 @@ func (o *Options) fill() error {
 	return nil
 }
 
-// Start opens the listeners: one per node, the first at Options.Listen.
+// Start opens one listener per node, the first at [Options].Listen.
 func (l *Lab) Start() error { return l.server.start() }
 
-// Close stops the listeners and every running task, and waits for both.
+// Close stops the listeners and all running tasks, and waits for them to finish.
 func (l *Lab) Close() error {
 	err := l.server.close()
 	l.stopTasks()
 	return err
 }
 
-// URL is the API endpoint of the first node, without a path.
+// URL returns the API endpoint of the first node, without a path.
 func (l *Lab) URL() string { return l.server.url(l.opts.Nodes[0]) }
 
-// NodeURL is the API endpoint of a node, without a path; "" for an unknown node.
+// NodeURL returns the API endpoint of a node, without a path, or "" for an unknown node.
 func (l *Lab) NodeURL(node string) string { return l.server.url(node) }
 
-// CAPEM is the certificate of the authority that signed every node's
-// certificate, PEM encoded.
+// CAPEM returns the PEM-encoded certificate of the CA that signed every node's certificate.
 func (l *Lab) CAPEM() []byte { return l.server.ca.pem }
 
-// Fingerprint is the SHA-256 of the first node's certificate, in PVE's form:
-// upper-case pairs of hex digits joined by colons.
+// Fingerprint returns the SHA-256 fingerprint of the first node's certificate in PVE's format:
+// uppercase hex pairs separated by colons.
 func (l *Lab) Fingerprint() string { return l.server.fingerprint(l.opts.Nodes[0]) }
 
-// Token returns the id and secret of a token of the default lab: "full",
-// "least" (exactly what the provider needs) or "nothing" (privilege-separated
-// without rights). Both are "" for another name.
+// Token returns the ID and secret of one of the default API tokens: "full", "least" (exactly the
+// privileges that the provider needs) or "nothing" (privilege-separated, with no privileges). Both
+// are "" for any other name.
 func (l *Lab) Token(name string) (id, secret string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -193,19 +193,19 @@ func (l *Lab) Token(name string) (id, secret string) {
 	return t.id, t.secret
 }
 
-// RootPassword is the password of root@pam, for tickets.
+// RootPassword returns the password of root@pam, for ticket authentication.
 func (l *Lab) RootPassword() string { return l.opts.RootPassword }
 
-// Nodes are the names of the cluster's nodes.
+// Nodes returns the names of the cluster's nodes.
 func (l *Lab) Nodes() []string { return slices.Clone(l.opts.Nodes) }
 
-// Faults injects faults.
+// Faults returns the lab's fault injector.
 func (l *Lab) Faults() *Faults { return l.faults }
 
-// Clock is the lab's time.
+// Clock returns the lab's clock.
 func (l *Lab) Clock() *Clock { return l.clock }
 
-// Counters count the requests to the lab.
+// Counters returns the lab's request counters.
 func (l *Lab) Counters() *Counters { return l.counter }
 
 // locked runs one step of a task worker under the lab's lock.

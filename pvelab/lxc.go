@@ -31,7 +31,7 @@ func (l *Lab) routeLXC() {
 	l.routeSnapshots(ct + "/snapshot")
 }
 
-// ct returns the container that a call names, if its configuration is on the node.
+// ct returns the container that the request names, if its configuration is on the node.
 func (c *call) ct() (*guest, error) { return c.lab.ctOn(c.node, c.params.integer("vmid")) }
 
 func (l *Lab) ctOn(node string, vmid int) (*guest, error) {
@@ -42,7 +42,7 @@ func (l *Lab) ctOn(node string, vmid int) (*guest, error) {
 	return g, nil
 }
 
-// runsCT reports whether a container runs; PVE asks the host, not the configuration.
+// runsCT reports whether a container is running. PVE checks the host, not the configuration.
 func (c *call) runsCT() bool {
 	g := c.lab.guests[c.params.integer("vmid")]
 	return g != nil && g.kind == kindLXC && g.node == c.node && g.run != nil
@@ -53,13 +53,13 @@ const (
 	kindLXC  = "lxc"
 )
 
-// taskPrefix begins the types of tasks about a guest.
+// taskPrefix maps a guest kind to the prefix of its task types.
 var taskPrefix = map[string]string{kindQemu: "qm", kindLXC: "vz"}
 
-// starters make the worker that starts a guest.
+// starters maps a guest kind to the constructor of its start worker.
 var starters = map[string]func(vmid int, node string) func(*task) error{kindQemu: startWorker, kindLXC: startCTWorker}
 
-// kind is the kind of guest that the call's path is about.
+// kind returns the guest kind in the request's path.
 func (c *call) kind() string {
 	if strings.HasPrefix(c.path, "/nodes/"+c.node+"/lxc/") {
 		return kindLXC
@@ -67,7 +67,7 @@ func (c *call) kind() string {
 	return kindQemu
 }
 
-// namedGuest returns the guest of the path's kind that a call names.
+// namedGuest returns the guest that the request names, which must be of the kind in its path.
 func (c *call) namedGuest() (*guest, error) {
 	return c.lab.guestOn(c.kind(), c.node, c.params.integer("vmid"))
 }
@@ -79,8 +79,7 @@ func (l *Lab) guestOn(kind, node string, vmid int) (*guest, error) {
 	return l.vmOn(node, vmid)
 }
 
-// volumeKeys lists the options of a configuration of the guest's kind that hold a
-// volume, sorted.
+// volumeKeys returns the sorted keys of conf that contain a volume, according to the guest's kind.
 func (g *guest) volumeKeys(conf guestConfig) []string {
 	if g.kind == kindLXC {
 		return conf.mounts()
@@ -97,7 +96,7 @@ func (l *Lab) canSnapshot(g *guest) bool {
 
 func (l *Lab) isCT(vmid int) bool { return l.guests[vmid] != nil && l.guests[vmid].kind == kindLXC }
 
-// checkUnused refuses an id that any guest of the cluster has.
+// checkUnused rejects a VMID that any guest in the cluster uses.
 func (l *Lab) checkUnused(vmid int) error {
 	if old := l.guests[vmid]; old != nil {
 		return fail("%s %d already exists on node '%s'", old.typeName(), vmid, old.node)
@@ -144,7 +143,7 @@ func ctPending(c *call) (any, error) {
 	return shown, nil
 }
 
-// readable leaves out what VM.Audit alone does not show.
+// readable omits the options that VM.Audit alone may not read.
 func (c *call) readable(g *guest, conf guestConfig) guestConfig {
 	if c.can(guestPath(g.vmid), "VM.Config.Options") {
 		return conf
@@ -154,7 +153,7 @@ func (c *call) readable(g *guest, conf guestConfig) guestConfig {
 	return conf
 }
 
-// show is a container's configuration as PVE's JSON shows it.
+// show returns a container's configuration as it appears in PVE's JSON.
 func (g *guest) show(conf guestConfig) map[string]any {
 	out := make(map[string]any, len(conf)+1)
 	for key, value := range conf {
@@ -163,8 +162,8 @@ func (g *guest) show(conf guestConfig) map[string]any {
 	return out
 }
 
-// optionValue is a value as PVE's JSON shows it: of a container integers and
-// booleans are numbers, memory among them, and cpulimit is a string.
+// optionValue returns a value as it appears in PVE's JSON. For a container, booleans and integers,
+// including memory, are numbers, and cpulimit is a string.
 func (g *guest) optionValue(key, value string) any {
 	if g.kind != kindLXC {
 		return optionValue(key, value)
@@ -185,8 +184,8 @@ var ctNumeric = map[string]bool{
 	"protection": true, "snaptime": true, "swap": true, "template": true, "tty": true, "unprivileged": true,
 }
 
-// ctDescription is a description as a container's configuration file gives it
-// back: line by line, each with its newline; newlines alone leave nothing.
+// ctDescription returns a description as it reads back from a container's configuration file: every
+// line ends with a newline, and a text of only newlines becomes empty.
 func ctDescription(text string) string {
 	if text = strings.TrimRight(text, "\n"); text == "" {
 		return ""
@@ -194,14 +193,14 @@ func ctDescription(text string) string {
 	return text + "\n"
 }
 
-// ctName is the container's name in lists.
+// ctName returns the container's name in lists.
 func (g *guest) ctName() string {
 	return orDefault(strings.ReplaceAll(g.conf["hostname"], " ", ""), "CT"+strconv.Itoa(g.vmid))
 }
 
-// Contents tells what data the volumes of a guest hold, by the key of its
-// configuration: two volumes with one id hold the same, and a volume keeps its id
-// when it is renamed or moved.
+// Contents returns an ID for the data in each of a guest's volumes, by configuration key. Volumes
+// with the same ID contain the same data, and a volume keeps its ID when it is renamed or moved.
+// The map is empty for an unknown guest.
 func (l *Lab) Contents(vmid int) map[string]string {
 	out := map[string]string{}
 	l.locked(func() {

@@ -6,20 +6,19 @@ import (
 	"slices"
 )
 
-// draft is a copy of the container to try a change on.
+// draft returns a copy of the container on which to try a change.
 func (g *guest) draft() *guest {
 	d := *g
 	d.conf, d.pending, d.pendingDelete = maps.Clone(g.conf), maps.Clone(g.pending), maps.Clone(g.pendingDelete)
 	return &d
 }
 
-// adopt takes the draft's configuration over.
+// adopt replaces the container's configuration with the draft's.
 func (g *guest) adopt(d *guest) {
 	g.conf, g.pending, g.pendingDelete = d.conf, d.pending, d.pendingDelete
 }
 
-// hotplugged reports whether a change of an option takes effect at once although
-// the container runs.
+// hotplugged reports whether a change to an option takes effect immediately in a running container.
 func hotplugged(key string) bool {
 	return slices.Contains(words("description onboot startup protection hostname hookscript cores tags lock"), key)
 }
@@ -27,8 +26,8 @@ func hotplugged(key string) bool {
 // errSkip leaves a change pending.
 var errSkip = errors.New("skip")
 
-// hotplug makes the touched changes that a running container can take and leaves
-// the others pending.
+// hotplug applies the changes to touched options that a running container supports, and leaves the
+// others pending.
 func (ch *ctChange) hotplug() {
 	g := ch.g
 	for _, key := range ch.deletions() {
@@ -100,7 +99,7 @@ func (ch *ctChange) plug(key string) (string, error) {
 	return "", errSkip
 }
 
-// apply makes every change of a container that does not run, or that starts.
+// apply applies all changes to a container that is stopped or starting.
 func (ch *ctChange) apply() {
 	g := ch.g
 	for _, key := range ch.deletions() {
@@ -122,8 +121,8 @@ func (ch *ctChange) apply() {
 	}
 }
 
-// release is what deleting an option means for its volume: a mount point's is kept
-// as unusedN, an unused one is removed.
+// release handles the volume of a deleted option: a mount point's volume is kept as unusedN, and an
+// unused volume is destroyed.
 func (ch *ctChange) release(key string) error {
 	switch {
 	case mountRE.MatchString(key):
@@ -152,8 +151,8 @@ func (ch *ctChange) removeUnused(key string) error {
 	return l.freeVolume(g.node, volid)
 }
 
-// mounted makes or looks up the volume of a mount point; what the mount point held
-// before becomes unusedN.
+// mounted allocates or looks up the volume of a mount point. The mount point's previous volume
+// becomes unusedN.
 func (ch *ctChange) mounted(key, value string) (string, error) {
 	g, l := ch.g, ch.c.lab
 	m := parseMount(value)

@@ -18,8 +18,8 @@ type ctCloning struct {
 	made                    []*volume
 }
 
-// cloneCT writes the clone's configuration before it answers: name and
-// description show at once, with the lock "create"; the source has the lock "disk".
+// cloneCT writes the clone's configuration before it responds, so name and description are visible
+// immediately. The clone has the lock "create", and the source the lock "disk".
 func cloneCT(c *call) (any, error) {
 	p := c.params
 	cl := &ctCloning{
@@ -144,7 +144,7 @@ func (cl *ctCloning) planMount(key, value string) error {
 		return fail("Cannot do full clones on a running container without snapshots")
 	case cl.full && cl.running && cl.snapname == "":
 		return fail("Full clone of a running container is only possible from a snapshot")
-	// A clone of a raw file would be qcow2, which no container can use.
+	// A linked clone of a raw file would be qcow2, which containers cannot use.
 	case !cl.full && (s.path != "" || !l.volumeHas("clone", m.volume(), cl.snapname)):
 		return fail("Linked clone feature for '%s' is not available", m.volume())
 	}

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// ctChange is a PUT of a container's configuration, or what a creation sets.
+// ctChange is a PUT of a container's configuration, or the options set at creation.
 type ctChange struct {
 	c       *call
 	g       *guest
@@ -16,13 +16,13 @@ type ctChange struct {
 	delete  []string
 	revert  []string
 	touched map[string]bool
-	// errors are what hot-plugging and applying failed with, by option.
+	// errors are the errors from hot-plugging and applying, by option.
 	errors map[string]string
 	// made are the volumes allocated for this change.
 	made []*volume
 }
 
-// updateCT is synchronous; nothing is written when a part of it fails.
+// updateCT is synchronous and writes nothing if any part of the change fails.
 func updateCT(c *call) (any, error) {
 	vmid, digest := c.params.integer("vmid"), c.params.str("digest")
 	ch := &ctChange{
@@ -56,7 +56,7 @@ func updateCT(c *call) (any, error) {
 	})
 }
 
-// run checks the change and makes it in the draft.
+// run validates the change and applies it to the draft.
 func (ch *ctChange) run(g *guest) error {
 	c, unprivileged := ch.c, g.conf["unprivileged"] == "1"
 	if err := c.checkCTOptions(g.vmid, "", g.conf, nil, append(slices.Clone(ch.delete), ch.revert...), unprivileged); err != nil {
@@ -88,7 +88,7 @@ func (ch *ctChange) run(g *guest) error {
 
 func (ch *ctChange) undo() {
 	for _, v := range ch.made {
-		_ = ch.c.lab.freeVolume(ch.g.node, v.volid) // a fresh volume that nobody builds upon.
+		_ = ch.c.lab.freeVolume(ch.g.node, v.volid) // A new volume has no dependents.
 	}
 }
 
@@ -181,7 +181,7 @@ func (ch *ctChange) pendDelete(key string) error {
 	return nil
 }
 
-// rewrite is a value as PVE stores it, or the reason why it will not.
+// rewrite validates a value and returns it as PVE stores it.
 func (ch *ctChange) rewrite(key, value string) (string, error) {
 	switch {
 	case isMount(key):
@@ -206,10 +206,10 @@ func (ch *ctChange) rewrite(key, value string) (string, error) {
 	return trimBytes(value), nil
 }
 
-// maxShares is what the second version of control groups allows.
+// maxShares is the largest CPU weight that cgroup v2 allows.
 const maxShares = 10000
 
-// clampShares is a guest's cpuunits as PVE keeps them.
+// clampShares returns a guest's cpuunits as PVE stores them.
 func clampShares(value string) string {
 	return strconv.FormatInt(min(parseCount(value), maxShares), 10)
 }
@@ -238,8 +238,8 @@ func (ch *ctChange) checkMountStorage(key, value string) error {
 	return nil
 }
 
-// checkCTNICs fails for an interface without a bridge after the configuration was
-// written: PVE 9 notices when it writes LXC's own configuration.
+// checkCTNICs fails for an interface without a bridge. It runs after the configuration is written,
+// because PVE 9 notices only when it writes LXC's own configuration.
 func (l *Lab) checkCTNICs(g *guest) error {
 	for _, key := range sortedKeys(g.conf) {
 		if isNet(key) && parseProps(g.conf[key], "")["bridge"] == "" {
@@ -251,8 +251,8 @@ func (l *Lab) checkCTNICs(g *guest) error {
 
 var lineNoArch = perlLine{newer: "729", older: "676"}
 
-// checkArch fails once arch was deleted: when the configuration has been written, and at
-// each start.
+// checkArch fails if arch was deleted. It runs after the configuration is written and at each
+// start.
 func (l *Lab) checkArch(g *guest) error {
 	if g.conf["arch"] == "" {
 		return fail("missing 'arch' - internal error%s", l.perlLine("LXC.pm", lineNoArch))

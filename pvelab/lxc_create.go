@@ -19,8 +19,8 @@ type ctCreation struct {
 	pool, storage, template string
 	start                   bool
 	unprivileged            bool
-	// isRestore has it made from a backup, unique with new addresses. privilegeGiven says
-	// that the call decides whether it is unprivileged, and not the backup.
+	// isRestore creates the container from a backup, and unique gives it new addresses.
+	// privilegeGiven means that the request, not the backup, decides whether it is unprivileged.
 	isRestore, unique, privilegeGiven bool
 	// set are the options without volumes, mounts the volumes.
 	set, mounts guestConfig
@@ -48,7 +48,7 @@ func createCT(c *call) (any, error) {
 	return c.lab.startTask(c, c.node, "vz"+cr.verb(), strconv.Itoa(cr.vmid), cr.work), nil
 }
 
-// ctCreateControl parameters steer a creation and are no options.
+// ctCreateControl are the parameters that control a creation and are not config options.
 var ctCreateControl = []string{
 	"bwlimit", "force", "ha-managed", "ignore-unpack-errors", "node", "ostemplate", "password", "pool", "restore",
 	"ssh-public-keys", "start", "storage", "unique", "unprivileged", "vmid",
@@ -70,7 +70,8 @@ func (cr *ctCreation) split(all guestConfig) {
 	}
 }
 
-// check refuses what PVE refuses before it forks; only a restore may overwrite.
+// check runs the checks that PVE makes before it forks the task. Only a restore may overwrite a
+// container.
 func (cr *ctCreation) check(overwrite bool, sshKeys string) error {
 	c, l := cr.c, cr.c.lab
 	if !cr.unprivileged && !cr.isRestore {
@@ -167,17 +168,16 @@ func (cr *ctCreation) work(t *task) error {
 
 func (cr *ctCreation) undo() {
 	for _, v := range cr.made {
-		_ = cr.c.lab.freeVolume(cr.c.node, v.volid) // a fresh volume that nobody builds upon.
+		_ = cr.c.lab.freeVolume(cr.c.node, v.volid) // A new volume has no dependents.
 	}
 	delete(cr.c.lab.guests, cr.vmid)
 }
 
-// unpackTime is what unpacking a template takes.
+// unpackTime is how long unpacking a template takes.
 const unpackTime = 2 * time.Second
 
-// build allocates the volumes, unpacks the template into them and writes the
-// configuration: before the template is set up, without a lock, and once more with
-// the defaults filled in.
+// build allocates the volumes, unpacks the template into them and writes the configuration twice:
+// without a lock before the template is set up, and then with the defaults filled in.
 func (cr *ctCreation) build(t *task) error {
 	conf := guestConfig{}
 	if err := cr.allocate(t, conf); err != nil {
@@ -209,14 +209,14 @@ func (cr *ctCreation) build(t *task) error {
 	return nil
 }
 
-// detect sets ostype and arch from the template. An arch that was given stays, right or
-// not; of the ostypes only "unmanaged" does, and then no arch is detected.
+// detect sets ostype and arch from the template. An explicit arch is kept even if it is wrong. An
+// explicit ostype is kept only if it is "unmanaged", which also disables arch detection.
 func (cr *ctCreation) detect(log logger) {
 	given, found := cr.set["ostype"], templateOS(cr.template)
 	switch {
 	case given == "":
 		cr.set["ostype"] = found
-	case given != "unmanaged" && found != "unmanaged" && given != found: // The lab believes what it cannot tell by the name.
+	case given != "unmanaged" && found != "unmanaged" && given != found: // If the template's name reveals no OS, the lab trusts the request.
 		log("got unexpected ostype (%s != %s)", found, given)
 		cr.set["ostype"] = found
 	}
@@ -310,8 +310,8 @@ func (cr *ctCreation) finish(conf guestConfig) {
 	}
 }
 
-// allocCT makes and formats a volume for a container: a subvolume on ZFS, and in a directory
-// where it has no size; else raw.
+// allocCT allocates and formats a container volume. It is a subvolume on ZFS, or in a directory if
+// size is 0, and raw otherwise.
 func (l *Lab) allocCT(node string, vmid int, storageID string, size int64, log logger) (*volume, error) {
 	s, err := l.storage(node, storageID)
 	if err != nil {
@@ -335,7 +335,7 @@ func (l *Lab) allocCT(node string, vmid int, storageID string, size int64, log l
 	return v, nil
 }
 
-// templateOS is the operating system that a template's name tells of.
+// templateOS infers the operating system from a template's name.
 func templateOS(volid string) string {
 	name, _, _ := strings.Cut(path.Base(volid), "-")
 	if name == "lab" {

@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// destroyCT checks protection, lock and power before it answers.
+// destroyCT checks protection, lock and power state before it responds.
 func destroyCT(c *call) (any, error) {
 	g, err := c.ct()
 	if err != nil {
@@ -48,8 +48,8 @@ func (d *ctDestruction) check() (*guest, error) {
 	return g, nil
 }
 
-// work frees the volumes, leaves a configuration with the lock "destroyed" alone,
-// and removes that last.
+// work frees the volumes, reduces the configuration to the lock "destroyed", and finally removes
+// it.
 func (d *ctDestruction) work(t *task) error {
 	return t.withLock(d.vmid, func() error {
 		if err := t.sleep(stopTime); err != nil {

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// migrateCT finds most of what speaks against a move only in its task.
+// migrateCT starts a container migration. Most obstacles are detected only in the task.
 func migrateCT(c *call) (any, error) {
 	target := c.params.str("target")
 	if target == c.node {
@@ -38,8 +38,8 @@ func migrateCT(c *call) (any, error) {
 	return c.lab.startTask(c, c.node, migrateTask[g.kind], strconv.Itoa(g.vmid), m.work), nil
 }
 
-// ctMigration moves a container to another node. One that runs is shut down and
-// started there.
+// ctMigration moves a container to another node. A running container is shut down and restarted on
+// the target.
 type ctMigration struct {
 	migration
 	online   bool
@@ -49,8 +49,8 @@ type ctMigration struct {
 // migrateShutdown is how long a container may take to shut down before it is moved.
 const migrateShutdown = 180 * time.Second
 
-// work shuts the container down before it looks at snapshots, owners and linked clones, and
-// starts it again where they keep it from moving.
+// work shuts the container down before it checks snapshots, owners and linked clones, and restarts
+// it if they prevent the migration.
 func (m *ctMigration) work(t *task) error {
 	m.began = t.lab.clock.Now()
 	return t.withLock(m.vmid, func() error {
@@ -88,7 +88,7 @@ func (m *ctMigration) work(t *task) error {
 	})
 }
 
-// prepare checks the container and reports whether it runs.
+// prepare checks the container and reports whether it is running.
 func (m *ctMigration) prepare() (running bool, err error) {
 	l := m.lab
 	g, err := l.ctOn(m.from, m.vmid)
@@ -119,7 +119,7 @@ func (m *ctMigration) prepare() (running bool, err error) {
 	return g.run != nil, nil
 }
 
-// checkVolume wants the volume's storage on the target node.
+// checkVolume requires the volume's storage to be available on the target node.
 func (m *ctMigration) checkVolume(volid string) error {
 	l := m.lab
 	id, _, ok := volumeParts(volid)
@@ -166,7 +166,7 @@ func (m *ctMigration) move(t *task) error {
 	return m.transfer(t, locals)
 }
 
-// checkLocal refuses a volume that cannot be copied to another node.
+// checkLocal rejects a volume that cannot be copied to another node.
 func (m *ctMigration) checkLocal(u *volumeUse, v localVolume) error {
 	switch kind := v.storage.kind; {
 	case v.vmid != m.vmid:
@@ -179,7 +179,7 @@ func (m *ctMigration) checkLocal(u *volumeUse, v localVolume) error {
 	return nil
 }
 
-// migrateCTPreconditions looks at no volume: every other node is allowed.
+// migrateCTPreconditions checks no volumes, so all other nodes are allowed.
 func migrateCTPreconditions(c *call) (any, error) {
 	g, err := c.ct()
 	if err != nil {

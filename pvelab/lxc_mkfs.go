@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// ext4 describes the file system that mkfs.ext4 makes on a volume.
+// ext4 describes the file system that mkfs.ext4 creates on a volume.
 type ext4 struct{ blockSize, blocks, inodes, groups int64 }
 
-// newExt4 follows mke2fs.conf: below 512 MiB blocks of 1 KiB and an inode for
-// every 4 KiB, else blocks of 4 KiB and an inode for every 16 KiB.
+// newExt4 follows mke2fs.conf: 1 KiB blocks and one inode per 4 KiB below 512 MiB, otherwise 4 KiB
+// blocks and one inode per 16 KiB.
 func newExt4(size int64) ext4 {
 	fs := ext4{blockSize: 4096}
 	perInode := int64(16384)
@@ -23,8 +23,8 @@ func newExt4(size int64) ext4 {
 	return fs
 }
 
-// backups are the blocks of the superblock's copies: in group 1 and those whose
-// number is a power of 3, 5 or 7.
+// backups returns the blocks of the superblock backups, which are in group 1 and in the groups
+// whose number is a power of 3, 5 or 7.
 func (fs ext4) backups() []string {
 	var list []string
 	first := int64(0)
@@ -46,7 +46,7 @@ func isPower(n, base int64) bool {
 	return n == 1
 }
 
-// logMkfs prints what mkfs.ext4 says.
+// logMkfs logs the output of mkfs.ext4.
 func logMkfs(log logger, size int64) {
 	fs := newExt4(size)
 	log("Creating filesystem with %d %dk blocks and %d inodes", fs.blocks, fs.blockSize/1024, fs.inodes)

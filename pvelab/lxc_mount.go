@@ -16,10 +16,10 @@ var (
 	deviceRE = regexp.MustCompile(`^dev\d+$`)
 )
 
-// isMount reports whether an option of a container is a place for a volume.
+// isMount reports whether a container option is rootfs or a mount point.
 func isMount(key string) bool { return key == "rootfs" || mountRE.MatchString(key) }
 
-// isVolumeKey reports whether an option of the guest's kind holds a volume.
+// isVolumeKey reports whether an option is a volume slot for the guest's kind.
 func (g *guest) isVolumeKey(key string) bool {
 	if g.kind == kindLXC {
 		return isMount(key)
@@ -27,7 +27,7 @@ func (g *guest) isVolumeKey(key string) bool {
 	return isDriveSlot(key)
 }
 
-// mounts lists the root volume and the mount points in the order of their numbers.
+// mounts returns the keys of the root volume and the mount points in numeric order.
 func (o guestConfig) mounts() []string {
 	var keys []string
 	for key := range o {
@@ -63,13 +63,13 @@ func parseMount(value string) mount {
 	return mount(p)
 }
 
-// print writes the volume first, then the path, which PVE's format requires, and
-// the rest sorted.
+// print formats the mount with the volume first, then the path, which PVE's format requires, and
+// then the rest sorted.
 func (m mount) print() string { return props(m).printWith("volume", "mp") }
 
 func (m mount) volume() string { return m["volume"] }
 
-// kind is volume, bind or device, as PVE tells them apart by the path.
+// kind returns "volume", "bind" or "device", which PVE distinguishes by the path.
 func (m mount) kind() string {
 	switch {
 	case strings.HasPrefix(m.volume(), "/dev/"):
@@ -80,8 +80,8 @@ func (m mount) kind() string {
 	return "volume"
 }
 
-// newVolume returns storage and bytes of "storage:GiB", which asks for a new
-// volume; whole KiB of whole MiB, as PVE reckons.
+// newVolume parses "storage:GiB", which requests a new volume. The size is in bytes, rounded down
+// to whole MiB as in PVE.
 func (m mount) newVolume() (storage string, size int64, ok bool) {
 	match := newRE.FindStringSubmatch(m.volume())
 	if match == nil {
@@ -96,8 +96,8 @@ func (m mount) newVolume() (storage string, size int64, ok bool) {
 
 func (m mount) setSize(bytes int64) { m["size"] = formatSize(bytes) }
 
-// printWith writes the default key's value first and bare, then the required keys,
-// then the rest sorted.
+// printWith formats the default key's value first and without its key, then the required keys, then
+// the rest sorted.
 func (p props) printWith(defaultKey string, required ...string) string {
 	var parts []string
 	if value, ok := p[defaultKey]; ok {
@@ -116,11 +116,10 @@ func (p props) printWith(defaultKey string, required ...string) string {
 	return strings.Join(parts, ",")
 }
 
-// ctNICBooleans are the switches of a container's network interface.
+// ctNICBooleans are the boolean properties of a container's network interface.
 var ctNICBooleans = map[string]bool{"firewall": true, "host-managed": true, "link_down": true}
 
-// ctNIC rewrites a container's network interface as PVE stores it: of type veth,
-// with an address.
+// ctNIC returns a container's network interface as PVE stores it: with type veth and a MAC address.
 func ctNIC(value string) string {
 	p := parseProps(value, "")
 	p.normalise(ctNICBooleans)
@@ -131,8 +130,7 @@ func ctNIC(value string) string {
 	return p.printWith("", "name")
 }
 
-// inUse reports whether the guest's mount points, snapshots or pending changes
-// hold a volume.
+// inUse reports whether the guest's mount points, snapshots or pending changes refer to a volume.
 func (g *guest) inUse(volid string) bool {
 	for _, conf := range append([]guestConfig{g.conf, g.pending}, mapValues(g.snapshots)...) {
 		if conf.mountsVolume(volid) {
@@ -151,8 +149,8 @@ func (o guestConfig) mountsVolume(volid string) bool {
 	return false
 }
 
-// noMount is the failure of parsing a mount point that is not set: PVE's parser
-// answers as for a call, its text apart.
+// noMount returns the error from parsing a mount point that is not set. PVE's parser reports it
+// like a parameter error, with a different message.
 func noMount(key string) error {
 	errors := map[string]string{"volume": apischema.TextMissing}
 	if key != "rootfs" && !unusedRE.MatchString(key) {

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// checkCTOptions asks for what changing each of a container's options needs.
-// old is the configuration before, nil for a new container.
+// checkCTOptions checks the privileges for changing each of a container's options. old is the
+// previous configuration, or nil for a new container.
 func (c *call) checkCTOptions(vmid int, pool string, old, set guestConfig, deleted []string, unprivileged bool) error {
 	if c.isRootPassword() {
 		return nil
@@ -24,7 +24,7 @@ func (c *call) checkCTOptions(vmid int, pool string, old, set guestConfig, delet
 	return nil
 }
 
-// checkCTOption checks one option; set is nil where it is deleted.
+// checkCTOption checks one option. set is nil if the option is being deleted.
 func (c *call) checkCTOption(vmid int, pool, key string, old, set guestConfig, unprivileged bool) error {
 	switch {
 	case key == "cores" || key == "cpuunits" || key == "cpulimit":
@@ -61,13 +61,13 @@ func (c *call) checkMount(vmid int, pool, key string, set guestConfig) error {
 		return c.require("/storage/"+storage, "Datastore.AllocateSpace")
 	}
 	if strings.Trim(m.volume(), "0123456789.") == "" {
-		return nil // a size alone: the default storage is checked elsewhere.
+		return nil // Only a size: the default storage is checked elsewhere.
 	}
 	return c.useCTVolume(vmid, m.volume())
 }
 
-// useCTVolume asks for what attaching an existing volume needs: it must be an
-// image, which PVE calls rootdir where containers may use it.
+// useCTVolume checks that the caller may attach an existing volume. It must be an image, which PVE
+// calls rootdir for containers.
 func (c *call) useCTVolume(vmid int, volid string) error {
 	v, err := c.lab.parseVolume(volid)
 	if err != nil {
@@ -98,8 +98,8 @@ func (c *call) checkCTBridge(value string) error {
 	return c.checkBridge(nic(parseProps(value, "")))
 }
 
-// checkFeatures lets nobody but root change the features of a privileged
-// container, or other features than nesting.
+// checkFeatures allows only root to change the features of a privileged container, or any feature
+// other than nesting.
 func (c *call) checkFeatures(vmid int, pool string, old, set guestConfig, unprivileged bool) error {
 	if !unprivileged {
 		return deniedText("changing feature flags for privileged container is only allowed for root@pam")

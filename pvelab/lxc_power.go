@@ -17,7 +17,7 @@ func (l *Lab) routeCTPower(status string) {
 	l.handle("POST", status+"/resume", resumeCT)
 }
 
-// ctShutdown is what a container's services take to stop.
+// ctShutdown is how long a container's services take to stop.
 const ctShutdown = time.Second
 
 func startCT(c *call) (any, error) {
@@ -70,14 +70,14 @@ func (l *Lab) prepareCTStart(node string, vmid int) error {
 	return cmp.Or(l.checkArch(g), l.checkCTHardware(g))
 }
 
-// applyCTPending makes the changes that wait, when a container stops and when it starts.
+// applyCTPending applies the pending changes when a container stops or starts.
 func (l *Lab) applyCTPending(g *guest) {
 	ch := &ctChange{c: &call{lab: l}, g: g, errors: map[string]string{}}
 	ch.apply()
 	g.dropUsed()
 }
 
-// checkCTHardware fails where a volume or a bridge is missing on the node.
+// checkCTHardware fails if a volume or a bridge is missing on the node.
 func (l *Lab) checkCTHardware(g *guest) error {
 	for _, key := range g.conf.mounts() {
 		m := parseMount(g.conf[key])
@@ -134,7 +134,7 @@ func stopCT(c *call) (any, error) {
 	}), nil
 }
 
-// endCT stops a container after a while; one that does not run is fine.
+// endCT stops a container after a delay. It succeeds if the container is already stopped.
 func (t *task) endCT(node string, vmid int, after time.Duration) error {
 	g, err := t.stoppableCT(node, vmid)
 	if err != nil || g == nil {
@@ -195,7 +195,7 @@ func (t *task) powerdownCT(node string, vmid int, timeout time.Duration, force b
 	return fail("container did not stop")
 }
 
-// rebootCT is named a VM's by PVE where the container does not run.
+// rebootCT reboots a container. If it is not running, PVE's error calls it a VM.
 func rebootCT(c *call) (any, error) {
 	vmid, node, timeout := c.params.integer("vmid"), c.node, orMinute(c.timeout())
 	if !c.runsCT() {
@@ -216,8 +216,7 @@ func rebootCT(c *call) (any, error) {
 	}), nil
 }
 
-// suspendCT fails in its task: PVE would checkpoint the container with CRIU, which
-// it does not ship.
+// suspendCT fails in its task: PVE checkpoints containers with CRIU, which it does not ship.
 func suspendCT(c *call) (any, error) {
 	vmid := c.params.integer("vmid")
 	if !c.runsCT() {

@@ -6,19 +6,21 @@ import (
 	"strings"
 )
 
-// rawLines is the key under which a container's configuration keeps its lxc.* lines, so
-// that clones, snapshots and backups have them, too.
+// rawLines is the key under which a container's configuration stores its lxc.* lines, so that
+// clones, snapshots and backups include them.
 const rawLines = "lxc"
 
 var rawLineRE = regexp.MustCompile(`^(lxc\.[a-z0-9_\-.]+)[ \t]*[:=][ \t]*(.*?)[ \t]*$`)
 
-// SetLXCLines gives a container raw lines such as "lxc.idmap: u 0 100000 65536" in place
-// of those that it has, as an editor on its node does: no call of the API writes them.
-// …/config shows them, …/pending does not.
+// SetLXCLines replaces a container's raw LXC lines, such as "lxc.idmap: u 0 100000 65536", as if
+// its configuration file had been edited on the node. No API call can write them. They appear in
+// …/config but not in …/pending.
+//
+// It fails if a line is malformed or the container does not exist.
 func (l *Lab) SetLXCLines(vmid int, lines ...string) error {
 	for _, line := range lines {
 		if !rawLineRE.MatchString(line) {
-			return fmt.Errorf("%q is no line of the form \"lxc.key: value\"", line)
+			return fmt.Errorf("%q is not of the form \"lxc.key: value\"", line)
 		}
 	}
 	l.mu.Lock()
@@ -33,7 +35,7 @@ func (l *Lab) SetLXCLines(vmid int, lines ...string) error {
 	return nil
 }
 
-// rawPairs are the lines as PVE's JSON shows them: key and value, in their order.
+// rawPairs returns the lines as they appear in PVE's JSON: ordered pairs of key and value.
 func rawPairs(lines string) [][]string {
 	var pairs [][]string
 	for line := range strings.SplitSeq(lines, "\n") {

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// guestStatus is a guest as its node knows it, whatever its kind.
+// guestStatus returns the status of a VM or container as its node reports it.
 func (l *Lab) guestStatus(g *guest) map[string]any {
 	if g.kind == kindLXC {
 		return l.ctStatus(g)
@@ -13,7 +13,7 @@ func (l *Lab) guestStatus(g *guest) map[string]any {
 	return l.vmStatus(g, false)
 }
 
-// ctStatus is a container in its node's list.
+// ctStatus returns a container's entry in its node's list.
 func (l *Lab) ctStatus(g *guest) map[string]any {
 	s := map[string]any{
 		"vmid": g.vmid, "status": g.status(), "name": g.ctName(), "type": kindLXC, "cpus": g.ctCPUs(),
@@ -43,11 +43,11 @@ func (l *Lab) ctStatus(g *guest) map[string]any {
 }
 
 const (
-	// defaultMiB is a container's memory and swap where none is given.
+	// defaultMiB is the default size of a container's memory and swap.
 	defaultMiB = 512
-	// usedDisk is what a running container's root file system is said to hold.
+	// usedDisk is the usage reported for a running container's root file system.
 	usedDisk = 300 << 20
-	// defaultRootSize is what PVE assumes of a root volume without a size.
+	// defaultRootSize is the size that PVE assumes for a root volume without one.
 	defaultRootSize = 4 * gib
 )
 
@@ -86,7 +86,7 @@ func ctCurrent(c *call) (any, error) {
 	return s, nil
 }
 
-// ctInterfaces answers …/interfaces: null for a container that does not run, or is none.
+// ctInterfaces handles …/interfaces. It returns null if the container is stopped or does not exist.
 func ctInterfaces(c *call) (any, error) {
 	g, err := c.ct()
 	if err != nil || g.run == nil {
@@ -101,8 +101,8 @@ func ctInterfaces(c *call) (any, error) {
 	return list, nil
 }
 
-// leasedInterface has the configured addresses, or those that DHCP gave, where it
-// leases any.
+// leasedInterface returns an interface with its static addresses, or with a DHCP address if leases
+// is set.
 func leasedInterface(p props, leases bool) map[string]any {
 	mac := strings.ToLower(p["hwaddr"])
 	if p["link_down"] == "1" {

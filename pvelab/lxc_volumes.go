@@ -6,7 +6,7 @@ import (
 	"strconv"
 )
 
-// mountChange is a resize, checked before the answer and again in the worker.
+// mountChange is a resize, which is checked before the response and again in the task.
 type mountChange struct {
 	g    *guest
 	key  string
@@ -46,7 +46,7 @@ func (c *call) checkResize() (*mountChange, error) {
 	if err := g.checkLock(); err != nil {
 		return nil, err
 	}
-	// PVE takes the name of the volume's parameter, "disk", for an option of the container.
+	// PVE mistakes the parameter name "disk" for a container option.
 	if err := c.requireVM(g.vmid, "", "VM.Config.Disk", "VM.Config.Options"); err != nil {
 		return nil, err
 	}
@@ -126,8 +126,7 @@ func moveVolume(c *call) (any, error) {
 	return c.toGuestOrStorage(m.handOver, m.move)
 }
 
-// move copies a volume to another storage; meanwhile the container has the lock
-// "disk".
+// move copies a volume to another storage. The container has the lock "disk" meanwhile.
 func (m *volumeMove) move() (any, error) {
 	if err := m.c.require("/storage/"+m.storage, "Datastore.AllocateSpace"); err != nil {
 		return nil, err
@@ -214,7 +213,7 @@ func (m *volumeMove) copy(t *task, g *guest) error {
 	})
 }
 
-// copyCTVolume makes the volume that a container's volume is copied to.
+// copyCTVolume allocates the target volume for a copy of a container's volume.
 func (l *Lab) copyCTVolume(node string, vmid int, from *volume, storageID string, log logger) (*volume, error) {
 	to, err := l.allocCT(node, vmid, orDefault(storageID, from.storageID), from.size, log)
 	if err != nil {
@@ -224,7 +223,7 @@ func (l *Lab) copyCTVolume(node string, vmid int, from *volume, storageID string
 	return to, nil
 }
 
-// handOver gives a volume to another container, or to another slot of its own.
+// handOver reassigns a volume to another container, or to another slot of the same one.
 func (m *volumeMove) handOver() (any, error) {
 	c := m.c
 	if err := c.requireVM(m.target, "", "VM.Config.Disk"); err != nil {
@@ -327,8 +326,8 @@ func (m *volumeMove) reassign(t *task) error {
 	})
 }
 
-// attach puts the volume into the target's slot as a change of its configuration
-// would; what fails there is a warning.
+// attach puts the volume into the target's slot as a configuration change would. Failures to apply
+// it become warnings.
 func (m *volumeMove) attach(t *task, to *guest, mp mount) error {
 	if unusedRE.MatchString(m.toKey) {
 		to.conf[m.toKey] = mp.volume()
@@ -350,7 +349,7 @@ func (m *volumeMove) attach(t *task, to *guest, mp mount) error {
 	return nil
 }
 
-// makeCTTemplate answers at once; a worker goes on.
+// makeCTTemplate responds immediately and converts the container in a task.
 func makeCTTemplate(c *call) (any, error) {
 	vmid, node := c.params.integer("vmid"), c.node
 	return nil, c.withLock(vmid, func() error {

@@ -6,7 +6,7 @@ import (
 	"net/http"
 )
 
-// mappingPrivileges each let a mapping be seen.
+// mappingPrivileges are the privileges of which any one makes a mapping visible.
 var mappingPrivileges = words("Mapping.Modify Mapping.Use Mapping.Audit")
 
 func (l *Lab) routeMappings() {
@@ -17,8 +17,8 @@ func (l *Lab) routeMappings() {
 	l.serve(mappingKind("dir", "directory", "directory", words("description")))
 }
 
-// mappingKind are the mappings of a kind of device. A change has to name the whole map
-// again: PVE verifies it as a creation.
+// mappingKind describes the mappings of one device type. An update must resend the whole map,
+// because PVE validates it like a creation.
 func mappingKind(name, file, what string, optional []string) *objectKind {
 	return &objectKind{
 		list: "/cluster/mapping/" + name, key: "id", file: "mapping/" + file + ".cfg",
@@ -49,7 +49,7 @@ func mappingKind(name, file, what string, optional []string) *objectKind {
 	}
 }
 
-// checkMap refuses a change without a map, and two directories on one node.
+// checkMap rejects a change without a map, and two directories on one node.
 func checkMap(c *call, _ string, conf params) error {
 	if !c.params.has("map") {
 		return fail("missing value for required option 'map'")
@@ -65,7 +65,7 @@ func checkMap(c *call, _ string, conf params) error {
 	return nil
 }
 
-// mappedTo are the entries of a map that are for a node.
+// mappedTo returns a map's entries for a node.
 func mappedTo(all any, node string) []map[string]string {
 	var out []map[string]string
 	entries, _ := all.([]string)
@@ -77,8 +77,8 @@ func mappedTo(all any, node string) []map[string]string {
 	return out
 }
 
-// checksOf are what a node says of its entries of a mapping: the lab's nodes have every
-// directory, and no USB device.
+// checksOf returns a node's check results for its entries of a mapping. The lab's nodes have every
+// directory and no USB devices.
 func (l *Lab) checksOf(kind, id, node string, shown map[string]any) []map[string]any {
 	entries := mappedTo(shown["map"], node)
 	out := []map[string]any{}
@@ -101,5 +101,5 @@ func (l *Lab) checksOf(kind, id, node string, shown map[string]any) []map[string
 	return out
 }
 
-// noNode stands for a node that is not in the cluster.
+// noNode is a placeholder for a node that is not in the cluster.
 var noNode node

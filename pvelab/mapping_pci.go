@@ -7,21 +7,22 @@ import (
 	"strings"
 )
 
-// PCIDevice is a PCI device of a node.
+// PCIDevice describes a PCI device for [Faults.AddPCIDevice].
 type PCIDevice struct {
-	// Path is its address, such as "0000:01:00.0".
+	// Path is the PCI address, such as "0000:01:00.0".
 	Path string
-	// ID and SubsystemID are vendor and device, such as "10de:2204".
+	// ID and SubsystemID have the form vendor:device, such as "10de:2204".
 	ID, SubsystemID string
-	// IOMMUGroup is -1 for a device that is in none.
+	// IOMMUGroup is the device's IOMMU group, or -1 for none.
 	IOMMUGroup int
-	// Mediated is set for a device that can be split into mediated devices.
+	// Mediated reports whether the device supports mediated devices (mdev).
 	Mediated bool
 
 	class, vendorName, deviceName string
 }
 
-// AddPCIDevice plugs a device into a node. Mappings are checked against it.
+// AddPCIDevice adds a device to the named node. PCI mappings are checked against the node's
+// devices.
 func (f *Faults) AddPCIDevice(name string, device PCIDevice) error {
 	return f.withNode(name, func(_ *Lab, n *node) error {
 		n.addedPCI = append(n.addedPCI, device)
@@ -29,7 +30,7 @@ func (f *Faults) AddPCIDevice(name string, device PCIDevice) error {
 	})
 }
 
-// pciDevices are those of a virtual machine, which every node has, and those that were added.
+// pciDevices returns the devices of a virtual machine, which every node has, and any added ones.
 func (n *node) pciDevices() []PCIDevice {
 	virtio := func(slot int, device, class, name string) PCIDevice {
 		return PCIDevice{
@@ -44,8 +45,8 @@ func (n *node) pciDevices() []PCIDevice {
 	}, n.addedPCI...)
 }
 
-// pciList lists a node's devices, without memory controllers, bridges and processors unless
-// the call names other classes.
+// pciList lists a node's devices. It hides memory controllers, bridges and processors, unless the
+// request specifies other classes to hide.
 func pciList(c *call) (any, error) {
 	hidden := words("05 06 0b")
 	if c.params.has("pci-class-blacklist") {
@@ -77,14 +78,15 @@ func pciList(c *call) (any, error) {
 	return out, nil
 }
 
-// pciMismatch says why an entry of a mapping does not fit the node's devices; "" where it does.
-// A property that the device has and the entry lacks is a mismatch too, and case counts.
+// pciMismatch returns why a mapping entry does not match the node's devices, or "" if it does. A
+// property that the device has and the entry lacks is also a mismatch, and values are
+// case-sensitive.
 func (n *node) pciMismatch(name string, entry map[string]string, mediated bool) string {
 	devices := n.pciDevices()
 	entry["mdev"] = strconv.Itoa(boolInt(mediated))
 	for i, path := range strings.Split(entry["path"], ";") {
 		if !strings.Contains(path, ".") {
-			path += ".0" // All functions of a device: the first one is checked.
+			path += ".0" // For all functions of a device, the first one is checked.
 		}
 		at := slices.IndexFunc(devices, func(d PCIDevice) bool { return d.Path == path })
 		if at < 0 {

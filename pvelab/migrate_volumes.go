@@ -8,21 +8,20 @@ import (
 	"strings"
 )
 
-// volumeUse is what the configuration, the pending changes and the snapshots of a guest
-// say of a volume.
+// volumeUse describes how a guest's configuration, pending changes and snapshots refer to a volume.
 type volumeUse struct {
 	volid string
-	// slot is the last one that names it, size the first that is told.
+	// slot is the last slot that refers to the volume, and size the first size specified.
 	slot string
 	size int64
-	// snapshots are those that name it.
+	// snapshots are the snapshots that refer to the volume.
 	snapshots []string
 
 	attached, unused, pending, vmstate  bool
 	cdrom, cloudInit, shared, replicate bool
 }
 
-// volumeUses are sorted by volume id.
+// volumeUses returns the uses of the guest's volumes, sorted by volume ID.
 func (g *guest) volumeUses() []*volumeUse {
 	uses := map[string]*volumeUse{}
 	note := func(conf guestConfig, reference func(u *volumeUse)) {
@@ -65,13 +64,12 @@ func (u *volumeUse) add(g *guest, key string, d drive) {
 type localVolume struct {
 	*volume
 
-	// mirrored: QEMU copies it while the VM runs, to any storage and in that one's format.
-	// replicated: the target node has it on the same storage.
+	// mirrored means that QEMU copies it while the VM runs, to any storage and in that storage's
+	// format. replicated means that the target node already has it on the same storage.
 	mirrored, replicated bool
 }
 
-// scan lists the volumes that have to be copied, and logs what stands against each of
-// those that cannot be.
+// scan lists the volumes that must be copied, and logs the reason for each one that cannot be.
 func (m *migration) scan(t *task, g *guest, check func(*volumeUse, localVolume) error) (locals []localVolume, ok bool) {
 	ok = true
 	for _, u := range g.volumeUses() {
@@ -90,7 +88,7 @@ func (m *migration) scan(t *task, g *guest, check func(*volumeUse, localVolume) 
 
 var volumeWord = map[string]string{kindQemu: "disk", kindLXC: "volume"}
 
-// local finds the volume of a use; there is none where nothing has to be copied.
+// local returns the volume of a use, or the zero value if nothing needs to be copied.
 func (m *migration) local(g *guest, u *volumeUse) (localVolume, error) {
 	l := m.lab
 	id, _, isVolume := volumeParts(u.volid)
@@ -120,8 +118,8 @@ func (m *migration) local(g *guest, u *volumeUse) (localVolume, error) {
 	return localVolume{volume: v, mirrored: mirrored, replicated: replicated}, nil
 }
 
-// transfer copies the volumes to the target node and, when all are there, has the guest
-// name the copies. After a failure the copies are removed.
+// transfer copies the volumes to the target node and then points the guest at the copies. On
+// failure it removes the copies.
 func (m *migration) transfer(t *task, locals []localVolume) error {
 	slices.SortStableFunc(locals, func(a, b localVolume) int { return boolInt(a.mirrored) - boolInt(b.mirrored) })
 	var copies []*volume
@@ -159,7 +157,7 @@ func (m *migration) transfer(t *task, locals []localVolume) error {
 	return err
 }
 
-// copyVolume puts a copy on the target node, under the same name where that is free there.
+// copyVolume creates a copy on the target node, with the same name if that is free.
 func (m *migration) copyVolume(v localVolume) (*volume, error) {
 	id := orDefault(m.storage, v.storageID)
 	if v.replicated {
@@ -192,7 +190,7 @@ func (m *migration) copyVolume(v localVolume) (*volume, error) {
 	return made, nil
 }
 
-// finish hands the guest to the target node, unlocked and with the copies for its volumes.
+// finish moves the guest to the target node, unlocks it and replaces its volumes with the copies.
 func (m *migration) finish(locals []localVolume, copies []*volume) {
 	g := m.lab.guests[m.vmid]
 	if g == nil {
@@ -216,13 +214,13 @@ func (m *migration) finish(locals []localVolume, copies []*volume) {
 	m.lab.turnReplications(m.vmid)
 }
 
-// abort ends a migration that has failed before anything was done.
+// abort ends a migration that failed before it changed anything.
 func (m *migration) abort(t *task, err error) error {
 	m.logf(t, "ERROR: migration aborted (duration %s): %s", m.duration(t), strings.TrimSpace(err.Error()))
 	return fail("migration aborted")
 }
 
-// cleanUp unlocks the guest of a migration that has failed later.
+// cleanUp unlocks the guest after a migration failed partway.
 func (m *migration) cleanUp(t *task, err error) {
 	m.logf(t, "ERROR: %s", err)
 	m.logf(t, "aborting phase 1 - cleanup resources")

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// interfaces is /etc/network/interfaces: the interfaces in the file's order, in
-// the form in which PVE shows them.
+// interfaces represents /etc/network/interfaces: the interfaces in file order, in the form that PVE
+// returns them.
 type interfaces struct {
 	order  []string
 	byName map[string]iface
@@ -15,7 +15,7 @@ type interfaces struct {
 	generated bool
 }
 
-// iface is one interface's keys.
+// iface is the properties of one interface.
 type iface map[string]any
 
 func (i interfaces) clone() interfaces {
@@ -38,7 +38,7 @@ func (i *interfaces) remove(name string) {
 	delete(i.byName, name)
 }
 
-// text is a key of an interface, "" where it is not set.
+// text returns a property of an interface, or "" if it is not set.
 func (f iface) text(key string) string {
 	s, _ := f[key].(string)
 	return s
@@ -46,7 +46,7 @@ func (f iface) text(key string) string {
 
 func (f iface) list(key string) []string { return splitList(f.text(key)) }
 
-// initNetwork gives a node its network card and the bridge on it.
+// initNetwork gives a node its NIC and a bridge on it.
 func (n *node) initNetwork() {
 	n.network = interfaces{byName: map[string]iface{}}
 	n.network.set("eth0", iface{"type": "eth"})
@@ -57,19 +57,19 @@ func (n *node) initNetwork() {
 	n.active = map[string]bool{"eth0": true, "vmbr0": true}
 }
 
-// ByDHCP has an interface of a node take its address by DHCP, which PVE shows and never
-// writes: an editor does.
+// ByDHCP configures a node's interface for DHCP, as if /etc/network/interfaces had been edited
+// manually. PVE reports this method but never writes it. The node and the interface must exist.
 func (f *Faults) ByDHCP(node, name string) {
 	f.lab.locked(func() { f.lab.nodes[node].network.byName[name]["method"] = "dhcp" })
 }
 
-// addBridge adds a bridge without ports or address, in use at once.
+// addBridge adds an active bridge without ports or an address.
 func (n *node) addBridge(name string) {
 	n.network.set(name, iface{"type": "bridge", "autostart": 1, "bridge_ports": "", "bridge_stp": "off", "bridge_fd": "0"})
 	n.active[name] = true
 }
 
-// configured is the file as PVE reads it: with the changes that wait.
+// configured returns the file as PVE reads it, including pending changes.
 func (n *node) configured() interfaces {
 	if n.changed != nil {
 		return *n.changed
@@ -77,7 +77,7 @@ func (n *node) configured() interfaces {
 	return n.network
 }
 
-// hasBridge reports whether guests on a node can be plugged into a bridge.
+// hasBridge reports whether guests on a node can connect to a bridge.
 func (l *Lab) hasBridge(node, name string) bool {
 	n := l.nodes[node]
 	return n != nil && (n.active[name] && isBridge(n.network.byName[name]["type"]) || l.vnetsOn(node)[name] != nil)
@@ -96,10 +96,10 @@ func (l *Lab) routeNetwork() {
 	l.handle("DELETE", one, networkDelete)
 }
 
-// firstPriority is the place in the file of what follows the loopback device.
+// firstPriority is the priority of the first interface after the loopback device.
 const firstPriority = 3
 
-// asAPI shows an interface with what PVE derives.
+// asAPI formats an interface for a response, with the properties that PVE derives.
 func (n *node) asAPI(name string) map[string]any {
 	file := n.configured()
 	f := file.byName[name]
@@ -127,7 +127,7 @@ func (c *call) seesInterface(name string, kind any) bool {
 	return !isBridge(kind) || c.seesBridge("localnetwork", name)
 }
 
-// seesBridge reports whether the caller may use a bridge, or only look at it.
+// seesBridge reports whether the caller may use or audit a bridge.
 func (c *call) seesBridge(zone, name string) bool {
 	return c.auth.id() == rootUser || c.canAny("/sdn/zones/"+zone+"/"+name, "SDN.Audit", "SDN.Use")
 }

@@ -11,7 +11,7 @@ import (
 // portKeys are the parameters that name an interface's ports.
 var portKeys = words("bridge_ports ovs_ports slaves ovs_bonds")
 
-// portsFree refuses ports that another interface has.
+// portsFree rejects ports that another interface uses.
 func (i interfaces) portsFree(p params, name string) error {
 	for _, k := range portKeys {
 		for _, port := range p.list(k) {
@@ -23,7 +23,7 @@ func (i interfaces) portsFree(p params, name string) error {
 	return nil
 }
 
-// portOf is the interface that has a port, but for one; "" where none has.
+// portOf returns the interface other than except that uses a port, or "".
 func (i interfaces) portOf(port, except string) string {
 	for _, name := range i.order {
 		for _, k := range portKeys {
@@ -35,7 +35,7 @@ func (i interfaces) portOf(port, except string) string {
 	return ""
 }
 
-// gatewaysFree refuses a second default gateway.
+// gatewaysFree rejects a second default gateway.
 func (i interfaces) gatewaysFree(p params, name string) error {
 	for _, key := range []string{"gateway", "gateway6"} {
 		what := map[string]string{"gateway": "Default gateway", "gateway6": "Default ipv6 gateway"}[key]
@@ -48,7 +48,7 @@ func (i interfaces) gatewaysFree(p params, name string) error {
 	return nil
 }
 
-// check refuses what cannot be written into the file.
+// check rejects a configuration that cannot be written to the file.
 func (i interfaces) check(l *Lab) error {
 	if err := i.wireSwitches(); err != nil {
 		return err
@@ -75,10 +75,10 @@ func (i interfaces) check(l *Lab) error {
 	return nil
 }
 
-// errNoRawDevice is a VLAN of nothing.
+// errNoRawDevice is the error for a VLAN without a parent device.
 var errNoRawDevice = fail("missing vlan-raw-device option")
 
-// interfacesModule is the part of PVE that writes the file.
+// interfacesModule returns the Perl module of PVE that writes the file.
 func interfacesModule(l *Lab) string {
 	if l.has(newPerlLines) {
 		return "Network/Interfaces.pm"
@@ -131,7 +131,7 @@ func (i interfaces) checkVLAN(name string, f iface) error {
 	return i.checkMTU(parent, name)
 }
 
-// checkMTU refuses packets that are larger than those of the interface below.
+// checkMTU rejects an MTU larger than the parent interface's.
 func (i interfaces) checkMTU(parent, child string) error {
 	size := i.byName[child].text("mtu")
 	below := orDefault(i.byName[parent].text("mtu"), "1500")
@@ -148,8 +148,8 @@ func cutLast(s, sep string) (before, after string, found bool) {
 	return s, "", false
 }
 
-// settle makes the interfaces what PVE reads back once they are written: in its order,
-// with the defaults, and without what the file cannot say.
+// settle normalizes the interfaces to what PVE reads back after writing them: in its order, with
+// defaults, and without what the file cannot express.
 func (i *interfaces) settle(created string) {
 	places := map[string]int{}
 	for _, name := range i.order {
@@ -163,14 +163,14 @@ func (i *interfaces) settle(created string) {
 	}
 }
 
-// classes are the types in the order in which they are written.
+// classes are the sort weights of the interface types in the file.
 var classes = map[string]int{
 	"eth": 200000, "OVSPort": 200000, "OVSIntPort": 300000, "OVSBond": 400000, "bond": 400000,
 	"bridge": 500000, "OVSBridge": 500000, "vlan": 600000,
 }
 
-// place orders the interfaces by the types of what they are on, and then as they were
-// before; a new one has no place yet.
+// place returns an interface's sort key: the type of its base interface first, then its previous
+// position. A new interface sorts last within its type.
 func (i *interfaces) place(name string, created bool) int {
 	const unplaced = 50000
 	root, rest, _ := strings.Cut(name, ".")
@@ -189,8 +189,8 @@ var (
 	vlanNameRE = regexp.MustCompile(`^vlan(\d+)$`)
 )
 
-// settle fills an interface up, or leaves out of it what its type and families do not
-// write.
+// settle fills in an interface's defaults and drops the properties that are not written for its
+// type and address families.
 func (f iface) settle(name string) {
 	families, _ := f["families"].([]string)
 	for _, family := range []string{"", "6"} {
@@ -243,6 +243,6 @@ func (f iface) settleBond(name string, usual func(k, v string)) {
 		delete(f, "bond-primary")
 	}
 	if !bondRE.MatchString(name) {
-		f["type"] = "unknown" // By their names PVE knows them.
+		f["type"] = "unknown" // PVE recognizes bonds by name.
 	}
 }

@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// fileHeader stands for the comment that PVE puts at the top of a file that it has written.
+// fileHeader is a stand-in for the comment that PVE writes at the top of the file.
 var fileHeader = []string{"# network interface settings", "# This file is generated.", ""}
 
-// lines is the text of /etc/network/interfaces.
+// lines returns the lines of /etc/network/interfaces.
 func (i interfaces) lines() []string {
 	var out []string
 	if i.generated {
@@ -22,8 +22,8 @@ func (i interfaces) lines() []string {
 	return out
 }
 
-// stanzas are the lines of an interface: a stanza for each address family. The first one has
-// the options and the comments.
+// stanzas returns an interface's lines, one stanza per address family. The first stanza has the
+// options and the comments.
 func (f iface) stanzas(name string) []string {
 	var out []string
 	if f["autostart"] == 1 {
@@ -53,7 +53,7 @@ func (f iface) stanzas(name string) []string {
 	return out
 }
 
-// options are the option lines of an interface, in PVE's order.
+// options returns an interface's option lines in PVE's order.
 func (f iface) options(name string) []string {
 	var out []string
 	add := func(option, value string) {
@@ -84,7 +84,7 @@ func (f iface) options(name string) []string {
 		}
 	}
 	add("mtu", f.text("mtu"))
-	if !strings.Contains(name, ".") { // A name with a dot says both.
+	if !strings.Contains(name, ".") { // A dotted name implies both the ID and the raw device.
 		if !vlanNameRE.MatchString(name) {
 			add("vlan-id", f.text("vlan-id"))
 		}
@@ -96,7 +96,7 @@ func (f iface) options(name string) []string {
 // diffContext is how many unchanged lines surround a change.
 const diffContext = 3
 
-// diff is the unified diff between the file and the one that waits, "" where they are equal.
+// diff returns the unified diff between the current and the pending file, or "" if they are equal.
 func (n *node) diff() string {
 	if n.changed == nil {
 		return ""
@@ -126,7 +126,7 @@ func (n *node) diff() string {
 
 func isEdit(line string) bool { return line[0] != ' ' }
 
-// countBut counts the lines of an edit script that do not have a mark.
+// countBut counts the lines of an edit script that do not start with mark.
 func countBut(script []string, mark string) (count int) {
 	for _, line := range script {
 		count += boolInt(!strings.HasPrefix(line, mark))

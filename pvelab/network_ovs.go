@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// RemoveOpenVSwitch makes a node one without the package openvswitch-switch, as after a
-// default installation: it refuses to create interfaces of Open vSwitch.
+// RemoveOpenVSwitch simulates a node without the openvswitch-switch package, as after a default
+// installation. The node then rejects the creation of Open vSwitch interfaces.
 func (f *Faults) RemoveOpenVSwitch(name string) error {
 	return f.withNode(name, func(_ *Lab, n *node) error {
 		n.lacksOVS = true
@@ -15,7 +15,7 @@ func (f *Faults) RemoveOpenVSwitch(name string) error {
 	})
 }
 
-// joinSwitch plugs a new port of Open vSwitch into its bridge.
+// joinSwitch adds a new Open vSwitch port to its bridge.
 func (i interfaces) joinSwitch(name string, p params) error {
 	if kind := p.str("type"); kind != "OVSIntPort" && kind != "OVSBond" {
 		return nil
@@ -39,11 +39,11 @@ func (i interfaces) joinSwitch(name string, p params) error {
 
 func isOVSPort(kind any) bool { return kind == "OVSPort" || kind == "OVSIntPort" || kind == "OVSBond" }
 
-// physicalRE are the names that PVE takes for those of network cards.
+// physicalRE matches the names that PVE treats as physical NICs.
 var physicalRE = regexp.MustCompile(`^(eth\d+|en[^:.]+|ib[^:.]+|(nic|if)\d+)$`)
 
-// wireSwitches does what PVE's writer does for Open vSwitch: a port that no bridge lists
-// becomes a plain interface without any settings, and a network card that one lists its port.
+// wireSwitches does what PVE's writer does for Open vSwitch: a port that no bridge lists becomes a
+// plain interface without settings, and a NIC that a bridge lists becomes its port.
 func (i interfaces) wireSwitches() error {
 	for _, name := range i.order {
 		if !isOVSPort(i.byName[name]["type"]) || i.portOf(name, name) != "" {
@@ -76,8 +76,9 @@ func (i interfaces) wireSwitches() error {
 	return nil
 }
 
-// settleOVSPort makes a port or a bond what PVE reads back. PVE parses the options into a hash:
-// words without "=" are lost, and the order is not kept. The lab reverses the sorted one.
+// settleOVSPort normalizes a port or a bond to what PVE reads back. PVE parses the options into a
+// hash, which loses their order and any words without "=". The lab returns them in reverse sorted
+// order.
 func (f iface) settleOVSPort(name string) {
 	f["ovs_type"], f["autostart"] = f["type"], 1
 	options := map[string]string{}
@@ -103,11 +104,11 @@ func (f iface) settleOVSPort(name string) {
 		delete(f, "ovs_options")
 	}
 	if (f["type"] == "OVSBond") != bondRE.MatchString(name) || f["type"] == "OVSIntPort" && physicalRE.MatchString(name) {
-		f["type"] = "unknown" // PVE tells the types by their names.
+		f["type"] = "unknown" // PVE recognizes these types by name.
 	}
 }
 
-// writtenOVSOptions is the line ovs_options, which also has the tag and the mode of a bond.
+// writtenOVSOptions returns the ovs_options line, which also contains the tag and a bond's mode.
 func (f iface) writtenOVSOptions() string {
 	options := strings.Fields(f.text("ovs_options"))
 	if tag := f.text("ovs_tag"); tag != "" {

@@ -43,11 +43,10 @@ func networkUpdate(c *call) (any, error) {
 	return null(n.write(c, file, name, f))
 }
 
-// null answers null, or the error.
+// null responds with null, or with the error.
 func null(err error) (any, error) { return nil, err }
 
-// write applies a call's parameters to an interface and keeps the result as the
-// file that waits for a reload.
+// write applies a request's parameters to an interface and stores the result as the pending file.
 func (n *node) write(c *call, file interfaces, name string, f iface) error {
 	if err := splitCIDR(c.params); err != nil {
 		return err
@@ -74,8 +73,8 @@ func (n *node) write(c *call, file interfaces, name string, f iface) error {
 	return n.keep(c.lab, file, created)
 }
 
-// keep makes a file the one that waits for a reload, if it can be written. It may have a
-// new interface, which has no place in it yet.
+// keep validates a file and makes it the pending one. created names a new interface that has no
+// position in the file yet.
 func (n *node) keep(l *Lab, file interfaces, created string) error {
 	if err := file.check(l); err != nil {
 		return err
@@ -86,7 +85,7 @@ func (n *node) keep(l *Lab, file interfaces, created string) error {
 	return nil
 }
 
-// splitCIDR writes the short form of an address as the long one.
+// splitCIDR converts the cidr parameters to address and netmask.
 func splitCIDR(p params) error {
 	for _, family := range []string{"", "6"} {
 		cidr := p.str("cidr" + family)
@@ -104,9 +103,8 @@ func splitCIDR(p params) error {
 	return nil
 }
 
-// address derives the methods and families from the addresses that a call names, and
-// from no others: an address that a change leaves out is written no more, or as one that
-// is not to be set.
+// address derives the methods and families only from the addresses in the request. An address that
+// an update omits is therefore dropped, or written with the method manual.
 func (f iface) address(p params) {
 	families := []string{}
 	for _, family := range []string{"", "6"} {
@@ -130,7 +128,7 @@ func (f iface) apply(k, v string) {
 			f[k] = 1
 		}
 	case "bridge_vlan_aware":
-		f[k] = 1 // PVE asks whether it is defined, so that 0 turns it on.
+		f[k] = 1 // PVE checks only whether it is defined, so 0 also enables it.
 	case "comments", "comments6":
 		if f[k] = storedComments(v); f[k] == "" {
 			delete(f, k)
@@ -142,7 +140,7 @@ func (f iface) apply(k, v string) {
 	}
 }
 
-// storedComments are comments as they read back: each line without the blanks at its end.
+// storedComments returns comments as they read back, without trailing whitespace on each line.
 func storedComments(sent string) string {
 	if sent == "0" {
 		return ""
@@ -175,7 +173,7 @@ func networkRevert(c *call) (any, error) {
 
 func networkApply(c *call) (any, error) { return c.lab.reloadNetwork(c, c.node), nil }
 
-// reloadNetwork applies what waits on a node, and the SDN's part of it.
+// reloadNetwork applies a node's pending network changes and its part of the SDN.
 func (l *Lab) reloadNetwork(c *call, name string) (upid string) {
 	n := l.nodes[name]
 	if n.changed != nil {
@@ -190,8 +188,8 @@ func (l *Lab) reloadNetwork(c *call, name string) (upid string) {
 	})
 }
 
-// reload brings up what starts by itself and takes down what is gone. A node whose own
-// address is nowhere any more has cut itself off.
+// reload brings up autostart interfaces and takes down deleted ones. A node that has lost its own
+// address goes offline.
 func (n *node) reload() {
 	maps.DeleteFunc(n.active, func(name string, _ bool) bool { return n.network.byName[name] == nil })
 	for name, f := range n.network.byName {
@@ -205,7 +203,7 @@ func (n *node) reload() {
 	}
 }
 
-// hasAddress reports whether the node can be reached under its address.
+// hasAddress reports whether the node is reachable at its address.
 func (n *node) hasAddress() bool {
 	for name, f := range n.network.byName {
 		if n.active[name] && f["method"] == "static" && f["address"] == n.ip {
@@ -215,7 +213,7 @@ func (n *node) hasAddress() bool {
 	return false
 }
 
-// checkHostIPv6 refuses addresses that no host can have.
+// checkHostIPv6 rejects addresses that a host cannot have.
 func checkHostIPv6(address string) error {
 	if !strings.HasPrefix(strings.ToLower(address), "2001:db8:") {
 		return nil

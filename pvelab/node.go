@@ -19,23 +19,23 @@ type node struct {
 	leaving bool
 	booted  time.Time
 	network interfaces
-	// changed is the network configuration that waits for a reload, or nil.
+	// changed is the network configuration that is pending a reload, or nil.
 	changed *interfaces
 	// former is the configuration before the last reload.
 	former interfaces
 	// active are the interfaces that are up.
 	active map[string]bool
-	// lacksOVS is set where Open vSwitch is not installed.
+	// lacksOVS is set if Open vSwitch is not installed.
 	lacksOVS bool
-	// links are the addresses of the node's corosync links after the first, which is its ip.
+	// links are the addresses of the node's additional corosync links. The first link uses ip.
 	links []string
-	// addedPCI are the PCI devices beside those that every node has.
+	// addedPCI are the PCI devices in addition to those that every node has.
 	addedPCI []PCIDevice
-	// certificate is the node's own one, nil where there is none.
+	// certificate is the node's custom certificate, or nil.
 	certificate *customCertificate
 	// repositories are the node's package sources.
 	repositories []*aptRepository
-	// sdnVersion is that of the SDN's configuration that the node runs.
+	// sdnVersion is the version of the SDN configuration that the node runs.
 	sdnVersion int
 	nodeSettings
 }
@@ -57,10 +57,10 @@ func newNode(l *Lab, name string, id int) *node {
 	return n
 }
 
-// uptime is in whole seconds.
+// uptime returns the node's uptime in whole seconds.
 func (n *node) uptime() int64 { return int64(n.lab.clock.Now().Sub(n.booted).Seconds()) }
 
-// memory is what the node's guests and its own system take, in bytes.
+// memory returns the bytes used by the node's guests and its own system.
 func (n *node) memory() int64 {
 	used := int64(1272999936)
 	for _, g := range n.lab.guests {
@@ -71,7 +71,7 @@ func (n *node) memory() int64 {
 	return min(used, nodeMemory)
 }
 
-// figures are the node's values in a broadcast.
+// figures returns the node's values for a broadcast.
 func (n *node) figures() map[string]any {
 	return map[string]any{
 		"uptime": n.uptime(), "cpu": 0.01, "maxcpu": nodeCPUs, "mem": n.memory(), "maxmem": int64(nodeMemory),
@@ -105,8 +105,7 @@ func nodeIndex(c *call) (any, error) {
 	return subdirs("name", c.lab.index(names, ociImages, "query-oci-repo-tags")...), nil
 }
 
-// nodeCPUModels lists the processors that a VM may have; there are none of the
-// cluster's own.
+// nodeCPUModels lists the CPU models for VMs. There are no custom models.
 func nodeCPUModels(*call) (any, error) {
 	out := []map[string]any{}
 	for _, model := range formats.CPUModels {

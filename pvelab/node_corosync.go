@@ -2,7 +2,7 @@ package pvelab
 
 import "strconv"
 
-// corosyncState is how a node's corosync is, as that node's view has it.
+// corosyncState is the state of a node's corosync in that node's view.
 type corosyncState int
 
 const (
@@ -11,15 +11,16 @@ const (
 	corosyncNeverRan
 )
 
-// StopCorosync stops corosync on a node. The node is cut off as by NodeCut, but never
-// learns of it: it lists the others as online, and after five minutes as unknown, and
-// /cluster/status goes on saying "quorate". Only /cluster/ha/status/current tells. Its
-// network works, so that calls are still handed from node to node. NodeJoin ends it.
+// StopCorosync stops corosync on a node. The node is cut off as with [Faults.NodeCut], but never
+// notices: it lists the other nodes as online, and as unknown after five minutes, and
+// /cluster/status still reports "quorate". Only /cluster/ha/status/current shows the lost quorum.
+// The network still works, so requests are still proxied between nodes. [Faults.NodeJoin] clears
+// the fault.
 func (f *Faults) StopCorosync(name string) error { return f.dropCorosync(name, corosyncStopped) }
 
-// BootWithoutCorosync is StopCorosync for a node whose cluster file system has started
-// without it. The node lists no other nodes, and /cluster/status shows it as one that is
-// in no cluster. /cluster/config/nodes still has them, and their guests are listed.
+// BootWithoutCorosync is like [Faults.StopCorosync], for a node whose cluster file system started
+// without corosync. The node lists no other nodes, and /cluster/status shows it as standalone.
+// /cluster/config/nodes still lists the other nodes, and their guests are still listed.
 func (f *Faults) BootWithoutCorosync(name string) error {
 	return f.dropCorosync(name, corosyncNeverRan)
 }
@@ -40,7 +41,7 @@ func (f *Faults) dropCorosync(name string, state corosyncState) error {
 	})
 }
 
-// members are the nodes that the cluster file system lists, sorted.
+// members returns the nodes that the cluster file system lists, sorted.
 func (l *Lab) members() []string {
 	if l.corosync == corosyncNeverRan {
 		return []string{l.alone}
@@ -48,12 +49,12 @@ func (l *Lab) members() []string {
 	return sortedKeys(l.nodes)
 }
 
-// isPlugged reports whether a node has a network, with corosync or without.
+// isPlugged reports whether a node is connected to the network, with or without corosync.
 func (l *Lab) isPlugged(name string) bool {
 	return l.at(name).corosync != corosyncRuns || l.reaches(l.nodes[name])
 }
 
-// corosyncNodes lists the nodes of corosync.conf. A node in no cluster has none.
+// corosyncNodes lists the nodes in corosync.conf. A standalone node has none.
 func corosyncNodes(c *call) (any, error) {
 	out := []map[string]any{}
 	if c.lab.clusterName == "" {
@@ -70,8 +71,8 @@ func corosyncNodes(c *call) (any, error) {
 	return out, nil
 }
 
-// AddCorosyncLink gives a node one more corosync link, at an address or a host name.
-// /cluster/config/nodes lists it.
+// AddCorosyncLink adds a corosync link with an IP address or hostname to the named node. It appears
+// in /cluster/config/nodes.
 func (f *Faults) AddCorosyncLink(name, address string) error {
 	return f.withNode(name, func(_ *Lab, n *node) error {
 		n.links = append(n.links, address)

@@ -7,20 +7,20 @@ import (
 	"time"
 )
 
-// fenceSelf is how long a node that takes part in HA lives without quorum, until its
-// watchdog resets it.
+// fenceSelf is how long a node that is active in HA survives without quorum before its watchdog
+// resets it.
 const fenceSelf = time.Minute
 
-// cutState are the nodes that do not reach the others.
+// cutState tracks the nodes that are cut off from the others.
 type cutState struct {
-	// cutOff is the cluster as each such node knows it, by the node's name.
+	// cutOff is each such node's view of the cluster, by node name.
 	cutOff map[string]*cut
-	// alone is the node whose view this is, "" in the view of the others.
+	// alone is the cut-off node whose view this is, or "" in the view of the others.
 	alone    string
 	corosync corosyncState
 }
 
-// cut is what a node that is cut off knows, and since when.
+// cut is a cut-off node's view of the cluster and the time of the cut.
 type cut struct {
 	view  *Lab
 	since time.Time
@@ -28,17 +28,20 @@ type cut struct {
 
 func (l *Lab) initCut() { l.cutOff = map[string]*cut{} }
 
-// NodeCut pulls a node's network cable, and returns when both sides have noticed. The
-// node goes on answering its own API, without quorum: it knows what the cluster's files
-// and lists held at the moment of the cut, how its own guests are, and nothing that
-// happens elsewhere. Its guests run on; the tasks under way on it are lost. For the others
-// it is offline. A node with guests under HA, or with HA's manager, resets itself after a
-// minute of PVE's time, unless HA hangs (HangHA).
+// NodeCut partitions a node from the cluster, as if its network cable were pulled. When it returns,
+// both sides have noticed, and the other nodes see the node as offline.
+//
+// The node keeps serving its own API without quorum. It knows the cluster's files and lists as of
+// the cut and the state of its own guests, but nothing that happens elsewhere. Its guests keep
+// running, and its running tasks are lost. A node with HA-managed guests or the HA manager resets
+// itself after one minute of simulated time, unless [Faults.HangHA] has suspended HA.
+//
+// [Faults.NodeJoin] reconnects the node.
 func (f *Faults) NodeCut(name string) error { return f.cut(name, true) }
 
-// NodeCutUnnoticed is the time right after NodeCut, for about 15 seconds on a real
-// cluster: each side still takes the other one for online, and does not reach it.
-// NodeCut ends it.
+// NodeCutUnnoticed partitions a node before either side has noticed: each still sees the other as
+// online but cannot reach it. On a real cluster this lasts about 15 seconds. Call [Faults.NodeCut]
+// to make both sides notice.
 func (f *Faults) NodeCutUnnoticed(name string) error { return f.cut(name, false) }
 
 func (f *Faults) cut(name string, noticed bool) error {
@@ -60,9 +63,9 @@ func (f *Faults) cut(name string, noticed bool) error {
 	})
 }
 
-// NodeJoin plugs the cable in again: the node takes over what the others have, and
-// tells which of its guests run. A guest whose configuration has moved meanwhile is
-// the other node's.
+// NodeJoin reconnects a node that was cut off. The node adopts the cluster's state and reports
+// which of its guests are running. A guest whose configuration was moved in the meantime belongs to
+// the other node. It fails if the node is not cut off.
 func (f *Faults) NodeJoin(name string) error {
 	l := f.lab
 	l.mu.Lock()
@@ -81,9 +84,9 @@ func (f *Faults) NodeJoin(name string) error {
 	return nil
 }
 
-// MoveConfig moves a guest's configuration to another node, as an operator does with mv
-// in /etc/pve after a node is lost. It is stopped there; what may still run on its old
-// node, nobody stops.
+// MoveConfig moves a guest's configuration to another node, as an operator does with mv in /etc/pve
+// after losing a node. The guest is stopped on the new node. If it is still running on the old
+// node, nothing stops it there.
 func (f *Faults) MoveConfig(vmid int, node string) error {
 	l := f.lab
 	l.mu.Lock()
@@ -96,7 +99,7 @@ func (f *Faults) MoveConfig(vmid int, node string) error {
 	return nil
 }
 
-// at is the cluster as a node knows it. It is called with the lab's lock held.
+// at returns a node's view of the cluster. The caller must hold the lab's lock.
 func (l *Lab) at(node string) *Lab {
 	if c := l.cutOff[node]; c != nil {
 		return c.view
@@ -104,7 +107,7 @@ func (l *Lab) at(node string) *Lab {
 	return l
 }
 
-// knows is the lab for a request to the node's endpoint.
+// knows returns the view of the cluster that serves requests to this endpoint.
 func (e *endpoint) knows() *Lab {
 	l := e.server.lab
 	l.mu.Lock()
@@ -112,12 +115,12 @@ func (e *endpoint) knows() *Lab {
 	return l.at(e.node)
 }
 
-// reaches reports whether a node can be talked to from where this view is.
+// reaches reports whether a node is reachable from this view.
 func (l *Lab) reaches(n *node) bool {
 	return n.online && l.cutOff[n.name] == nil && (l.alone == "" || l.alone == n.name)
 }
 
-// fenceCut resets nodes that HA uses and that are cut off for too long.
+// fenceCut resets nodes that are active in HA and have been cut off for too long.
 func (l *Lab) fenceCut() {
 	for name, c := range l.cutOff {
 		inUse := l.ha.master == name
@@ -136,9 +139,8 @@ func (l *Lab) fenceCut() {
 	}
 }
 
-// viewOf copies what a node knows of the cluster at this moment: the files below
-// /etc/pve, and what was broadcast. Volumes, guests' processes, tasks and the lab's own
-// settings are shared.
+// viewOf copies a node's current view of the cluster: the files in /etc/pve and the last
+// broadcasts. Volumes, guest processes, tasks and the lab's own settings are shared.
 func (l *Lab) viewOf(name string) *Lab {
 	v := *l
 	v.cutState = cutState{alone: name}
@@ -165,7 +167,7 @@ func (l *Lab) viewOf(name string) *Lab {
 	return &v
 }
 
-// copied is a map with each value copied.
+// copied returns a copy of m with each value copied by one.
 func copied[K comparable, V any](m map[K]V, one func(V) V) map[K]V {
 	out := make(map[K]V, len(m))
 	for k, v := range m {

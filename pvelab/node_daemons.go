@@ -6,15 +6,15 @@ import (
 )
 
 const (
-	// restartTime is how long a node's API is away when PVE's daemons restart.
+	// restartTime is how long a node's API is unavailable when PVE's daemons restart.
 	restartTime = 13 * time.Second
-	// proxyTimeout is how long pveproxy waits for another node's answer.
+	// proxyTimeout is how long pveproxy waits for another node's response.
 	proxyTimeout = 30 * time.Second
 )
 
-// RestartDaemons restarts a node's API, as an update does, and returns at once. For 13
-// seconds of PVE's time the node's endpoint cuts all connections, and other nodes
-// answer 595 for it. Its guests and tasks go on.
+// RestartDaemons restarts a node's API, as a package update does, and returns immediately. For 13
+// seconds of simulated time, the node's endpoint closes all connections, and requests for it
+// through other nodes fail with status 595. Its guests and tasks keep running.
 func (f *Faults) RestartDaemons(node string) error {
 	e, err := f.endpoint(node)
 	if err != nil {
@@ -23,15 +23,15 @@ func (f *Faults) RestartDaemons(node string) error {
 	e.setRestarting(true)
 	e.dropAll()
 	e.server.wg.Go(func() {
-		_ = f.lab.clock.Sleep(e.server.ctx, restartTime) // ends with the lab at the latest.
+		_ = f.lab.clock.Sleep(e.server.ctx, restartTime) // Returns early if the lab is closed.
 		e.setRestarting(false)
 	})
 	return nil
 }
 
-// NodeFreeze makes a node's API hang: it accepts connections and never answers, and
-// other nodes answer 596 for it after 30 seconds of PVE's time. Its guests and tasks go
-// on.
+// NodeFreeze makes a node's API hang until [Faults.NodeThaw]: it accepts connections but does not
+// respond. Requests for it through other nodes fail with status 596 after 30 seconds of simulated
+// time. Its guests and tasks keep running.
 func (f *Faults) NodeFreeze(node string) error {
 	return f.withEndpoint(node, func(e *endpoint) error {
 		if e.frozen == nil {
@@ -41,7 +41,8 @@ func (f *Faults) NodeFreeze(node string) error {
 	})
 }
 
-// NodeThaw lets a frozen node go on, with what it was asked meanwhile.
+// NodeThaw resumes a frozen node, which then handles the requests it received in the meantime. It
+// fails if the node is not frozen.
 func (f *Faults) NodeThaw(node string) error {
 	return f.withEndpoint(node, func(e *endpoint) error {
 		if e.frozen == nil {
@@ -77,21 +78,21 @@ func (e *endpoint) setRestarting(restarting bool) {
 	e.restarting = restarting
 }
 
-// daemons tells what ails the node's API; frozen is nil for none.
+// daemons returns the state of the node's API. frozen is nil unless it is frozen.
 func (e *endpoint) daemons() (restarting bool, frozen *holding) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.restarting, e.frozen
 }
 
-// thawed waits until the node's API answers, and reports false where the lab ends first.
+// thawed blocks while the node's API is frozen. It returns false if the lab is closed first.
 func (e *endpoint) thawed() bool {
 	_, frozen := e.daemons()
 	return frozen == nil || frozen.stand(e.server.ctx) == nil
 }
 
-// unanswered is what pveproxy says of this node, asked by another one, while its
-// daemons do not answer.
+// unanswered returns the error that another node's pveproxy reports while this node's daemons do
+// not respond, or nil.
 func (e *endpoint) unanswered() error {
 	switch restarting, frozen := e.daemons(); {
 	case restarting:

@@ -9,11 +9,11 @@ import (
 )
 
 const (
-	// powerOffAfter is what systemd takes from the answer until it begins to stop
-	// services, bootAfter until a node that reboots is back.
+	// powerOffAfter is the delay between the response and systemd starting to stop services.
+	// bootAfter is how long a rebooting node takes to come back.
 	powerOffAfter = 2 * time.Second
 	bootAfter     = time.Minute
-	// stopallTimeout is how long stopall leaves each guest.
+	// stopallTimeout is stopall's shutdown timeout for each guest.
 	stopallTimeout = 180 * time.Second
 	stopallWorkers = 8
 )
@@ -23,8 +23,7 @@ func (l *Lab) routeNodePower() {
 	l.handle("POST", "/nodes/{node}/stopall", stopAll)
 }
 
-// nodeCommand shuts a node down or reboots it: its guests are stopped, then it
-// goes away.
+// nodeCommand shuts down or reboots a node: it stops the guests and then takes the node offline.
 func nodeCommand(c *call) (any, error) {
 	n, reboot := c.lab.nodes[c.node], c.params.str("command") == "reboot"
 	c.lab.server.wg.Go(func() { c.lab.powerOff(c.ctx, n, reboot) })
@@ -46,14 +45,13 @@ func (l *Lab) powerOff(ctx context.Context, n *node, reboot bool) {
 	case <-ctx.Done():
 		return
 	}
-	_ = l.faults.NodeOffline(n.name) // fails for an unknown node only
+	_ = l.faults.NodeOffline(n.name) // Fails only for an unknown node.
 	if reboot && l.clock.Sleep(ctx, bootAfter) == nil {
 		_ = l.faults.NodeOnline(n.name)
 	}
 }
 
-// boot is what a node does that was shut down: it starts the guests that are to
-// start with it.
+// boot starts a node that was shut down, and its onboot guests.
 func (l *Lab) boot(n *node) {
 	n.leaving, n.booted = false, l.clock.Now()
 	for _, vmid := range sortedKeys(l.guests) {
@@ -64,7 +62,7 @@ func (l *Lab) boot(n *node) {
 	}
 }
 
-// stopping are the parameters of a stopall.
+// stopping contains the parameters of a stopall.
 type stopping struct {
 	only    []int
 	timeout time.Duration
@@ -99,8 +97,8 @@ func stopAll(c *call) (any, error) {
 	return c.lab.stopGuests(c, c.node, s), nil
 }
 
-// stopGuests begins the task that stops the running guests of a node, by falling
-// id, a few at a time.
+// stopGuests starts the task that stops a node's running guests, a few at a time, in descending
+// VMID order.
 func (l *Lab) stopGuests(c *call, node string, s *stopping) string {
 	return l.startTask(c, node, "stopall", "", func(t *task) error {
 		var all []*guest
@@ -118,7 +116,7 @@ func (l *Lab) stopGuests(c *call, node string, s *stopping) string {
 	})
 }
 
-// run stops guests; one that cannot be stopped is logged and left.
+// run stops guests. One that cannot be stopped is logged and skipped.
 func (s *stopping) run(t *task, guests []*guest) {
 	slots := make(chan struct{}, s.workers)
 	var wg sync.WaitGroup

@@ -9,8 +9,7 @@ import (
 // quorate reports whether the cluster file system has quorum.
 func (l *Lab) quorate() bool { return l.seesMost() && l.corosync == corosyncRuns }
 
-// seesMost reports whether more than half of the nodes were there when the members last
-// changed.
+// seesMost reports whether a majority of the nodes was online at the last membership change.
 func (l *Lab) seesMost() bool {
 	online := 0
 	for _, n := range l.nodes {
@@ -19,13 +18,13 @@ func (l *Lab) seesMost() bool {
 	return 2*online > len(l.nodes)
 }
 
-// canWrite reports whether the cluster's files can be written. A node that is cut off
-// cannot, even before it knows.
+// canWrite reports whether the cluster's files are writable. On a cut-off node they are not, even
+// before it notices the cut.
 func (l *Lab) canWrite() bool { return l.alone == "" && l.quorate() }
 
 const noQuorum = "cluster not ready - no quorum?"
 
-// needQuorum refuses a call that would write to the cluster's files without quorum.
+// needQuorum rejects a call that would write to the cluster's files without quorum.
 func (c *call) needQuorum(rt *route) error {
 	if rt.method == http.MethodGet || c.lab.canWrite() {
 		return nil
@@ -36,8 +35,8 @@ func (c *call) needQuorum(rt *route) error {
 	return nil
 }
 
-// unwritable is what a call says that cannot write, "" where it writes nothing or only
-// its task fails.
+// unwritable returns the error message of a call that cannot write, or "" if the call writes
+// nothing or only its task fails.
 func (c *call) unwritable(rt *route) string {
 	switch path := rt.template; {
 	case strings.HasPrefix(path, "/pools"), strings.HasPrefix(path, "/access") && path != "/access/ticket":

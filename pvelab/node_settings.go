@@ -13,16 +13,16 @@ import (
 	_ "time/tzdata" // Zones are known wherever the lab runs.
 )
 
-// nodeSettings are what an administrator gives a node.
+// nodeSettings are the settings that an administrator configures on a node.
 type nodeSettings struct {
 	// search and resolvers are in /etc/resolv.conf.
 	search    string
 	resolvers []string
-	// timezone is "" before one was ever set.
+	// timezone is "" if it was never set.
 	timezone string
 	// hosts is /etc/hosts.
 	hosts string
-	// config is the node's file in /etc/pve, notes included.
+	// config is the node's config file in /etc/pve, including its notes.
 	config section
 }
 
@@ -45,7 +45,7 @@ func (l *Lab) routeNodeSettings() {
 	l.handle("PUT", node+"/config", nodeConfigUpdate)
 }
 
-// ownSettings are those of the node that a call names.
+// ownSettings returns the settings of the request's node.
 func (c *call) ownSettings() *nodeSettings { return &c.lab.nodes[c.node].nodeSettings }
 
 func resolversRead(c *call) (any, error) {
@@ -59,7 +59,8 @@ func resolversRead(c *call) (any, error) {
 	return out, nil
 }
 
-// resolversUpdate replaces all of them. PVE reads back the first of several domains.
+// resolversUpdate replaces all DNS settings. PVE reads back only the first of several search
+// domains.
 func resolversUpdate(c *call) (any, error) {
 	s := c.ownSettings()
 	s.search, s.resolvers = "", nil
@@ -74,7 +75,8 @@ func resolversUpdate(c *call) (any, error) {
 	return nothing(c)
 }
 
-// nodeTime tells the time twice: localtime is the wall clock's, as if it were UTC.
+// nodeTime returns the time twice: localtime is the local wall-clock time encoded as if it were
+// UTC.
 func nodeTime(c *call) (any, error) {
 	now, zone := c.lab.clock.Now(), c.ownSettings().timezone
 	out := map[string]any{"time": now.Unix(), "localtime": now.Unix(), "timezone": nil}
@@ -132,7 +134,7 @@ func hostsWrite(c *call) (any, error) {
 	return nothing(c)
 }
 
-// nodeConfigRead shows numbers as texts, as PVE reads them from the file.
+// nodeConfigRead returns numbers as strings, as PVE reads them from the file.
 func nodeConfigRead(c *call) (any, error) {
 	out := map[string]any{}
 	conf := c.ownSettings().config
@@ -148,7 +150,7 @@ func nodeConfigRead(c *call) (any, error) {
 
 func (s section) digest() string { return digestOf(map[string]section{"": s}) }
 
-// asNotes are notes as PVE reads them from the comments of a file: lines, each ended.
+// asNotes returns notes as PVE reads them from a file's comments, with a newline after every line.
 func asNotes(text string) string {
 	if text = strings.TrimRight(text, "\n"); text == "" {
 		return ""

@@ -39,8 +39,8 @@ func (l *Lab) routeNotifications() {
 	l.serve(matcher)
 }
 
-// notificationKind are the endpoints of a type, or the matchers. All share one file and
-// their names; errors have statuses of their own.
+// notificationKind describes the endpoints of one type, or the matchers. They all share one file
+// and one namespace, and their errors have specific HTTP statuses.
 func notificationKind(path, kind string, props properties) *objectKind {
 	what := "endpoint"
 	if kind == "matcher" {
@@ -106,8 +106,8 @@ func checkNotification(c *call, id string, conf params) error {
 	return nil
 }
 
-// keepSecretNames leaves of a webhook's secrets what is shown of them. One without a value
-// is the one that is there.
+// keepSecretNames reduces a webhook's secrets to their names, which is all that PVE returns. A
+// secret without a value refers to the existing one.
 func keepSecretNames(conf params, old []string) error {
 	if !conf.has("secret") {
 		return nil
@@ -124,7 +124,7 @@ func keepSecretNames(conf params, old []string) error {
 	return nil
 }
 
-// notificationUsed refuses to delete a target that matchers name. Built-in ones are only
+// notificationUsed rejects deleting a target that a matcher refers to. Built-in targets are only
 // reset.
 func notificationUsed(c *call, id string) error {
 	file := c.lab.objectFile(notificationsFile)

@@ -23,7 +23,7 @@ var (
 	severities = words("info notice warning error unknown")
 )
 
-// checkNotificationTexts refuses what cannot be written to notifications.cfg.
+// checkNotificationTexts rejects values that cannot be written to notifications.cfg.
 func checkNotificationTexts(id string, conf params) error {
 	if len(id) > mostEntityName {
 		return fail("syntax error in section identifier: value may only be %d characters long", mostEntityName)
@@ -44,8 +44,8 @@ func checkNotificationTexts(id string, conf params) error {
 	return nil
 }
 
-// checkPairs refuses headers and secrets of a webhook whose values are not base64. PVE looks
-// in an update only, and never at the body, which fails when a notification is sent.
+// checkPairs rejects webhook headers and secrets whose values are not base64. PVE checks only on
+// update, and never checks the body, which fails when a notification is sent.
 func checkPairs(given params) error {
 	for _, name := range words("header secret") {
 		for _, pair := range given.list(name) {
@@ -62,7 +62,7 @@ func checkPairs(given params) error {
 	return nil
 }
 
-// settleDirectives refuses a matcher's directives, or writes them as PVE does: without the
+// settleDirectives validates a matcher's directives and normalizes them as PVE does, by removing
 // spaces around commas.
 func settleDirectives(conf params) error {
 	var refusal error

@@ -10,89 +10,88 @@ import (
 	"strings"
 )
 
-// objectKind is a kind of what PVE keeps as sections of a configuration file: jobs,
-// mappings, servers. They are all served alike: a list, a creation, an item with its
-// change and deletion. Parameters, permissions and the JSON types of answers follow
-// from the schema; a row says what it does not.
+// objectKind describes a type of object that PVE stores as sections of a configuration file, such
+// as jobs, mappings or servers. All have the same endpoints: list, create, read, update and delete.
+// Parameters, permissions and JSON types come from the schema; an objectKind supplies the rest.
 type objectKind struct {
-	// list is the list's path as the schema writes it, key the parameter that names
-	// an object: the item is at "<list>/{<key>}".
+	// list is the collection's path as written in the schema, and key the parameter that identifies
+	// an object. An item is at "<list>/{<key>}".
 	list, key string
-	// createAtItem: the POST goes to the item's path, and not to the list's.
+	// createAtItem means that the POST goes to the item's path instead of the collection's.
 	createAtItem bool
-	// file is where PVE keeps the objects. Its digest is that of all in it.
+	// file is the file in which PVE stores the objects. Its digest covers all of them.
 	file string
-	// types are the properties of each type. A kind of one type has no parameter
-	// for it, yet shows it.
+	// types are the properties of each type. A kind with a single type has no type parameter but
+	// still returns it.
 	types map[string]properties
-	// always are objects that are there from the beginning, and again when deleted.
+	// always are built-in objects, which exist from the start and reappear when deleted.
 	always map[string]params
-	// style is how the file holds texts.
+	// style is how the file encodes text.
 	style textStyle
-	// secrets are properties that are kept elsewhere and never shown.
+	// secrets are properties that are stored elsewhere and never returned.
 	secrets []string
-	// withDigest: the file's digest is in every answer. named: an object alone shows
-	// its id, too, as in the list.
+	// withDigest includes the file's digest in every response. named includes the ID when a single
+	// object is read, as in the list.
 	withDigest, named bool
 
-	// exists refuses a second object of an id, missing one that is not there, by
-	// method. Without a word for DELETE, deleting what is not there succeeds.
+	// exists is the error for a duplicate ID, and missing the error for an unknown ID, by method.
+	// Without an entry for DELETE, deleting a nonexistent object succeeds.
 	exists  refuser
 	missing map[string]refuser
-	// failed is what stands before errors of a change, by method. Where properties are
-	// checked in the file's lock, also before what is wrong with those of a new object.
+	// failed is the prefix for the errors of a change, by method. With checkedInLock, properties
+	// are validated inside the file's lock, so a new object's property errors get the prefix too.
 	failed        map[string]string
 	checkedInLock bool
 
-	// The rest is what the real thing does beside; nil where it does nothing.
+	// The remaining fields are optional hooks for additional PVE behavior.
 
-	// guard comes before everything else.
+	// guard runs before everything else.
 	guard func(c *call) error
-	// newID names a new object where no parameter does.
+	// newID generates the ID of a new object if no parameter supplies it.
 	newID func(c *call) string
-	// check refuses an object as it would become, or completes it. checkFirst: the one
-	// of a creation comes before what its error would wear otherwise.
+	// check validates and completes an object before it is stored. With checkFirst, its errors on
+	// creation do not get the failed prefix.
 	check      func(c *call, id string, conf params) error
 	checkFirst bool
-	// used refuses a deletion.
+	// used rejects deleting an object that is in use.
 	used func(c *call, id string) error
-	// view is what a GET looks at, instead of the configuration.
+	// view returns the file that a GET reads instead of the configuration.
 	view func(c *call) *objectFile
-	// sees hides objects from a caller's list.
+	// sees reports whether an object is visible in the caller's list.
 	sees func(c *call, id string, conf params) bool
-	// shown changes how an object is shown, listed how it is in the list besides.
+	// shown adjusts an object in all responses, and listed adjusts it further in the list.
 	shown, listed func(c *call, id string, out map[string]any)
 }
 
-// refuser makes the error that tells of an id.
+// refuser builds an error about an ID.
 type refuser func(id string) error
 
-// says refuses in PVE's words, in which %s stands for the id.
+// says returns a refuser with PVE's message, in which %s is replaced by the ID.
 func says(text string) refuser {
 	return func(id string) error { return fail("%s", strings.ReplaceAll(text, "%s", id)) }
 }
 
-// saysOf is the refusal of a parameter.
+// saysOf is like says, for an error about a parameter.
 func saysOf(name, text string) refuser {
 	return func(id string) error { return badParams(map[string]string{name: strings.ReplaceAll(text, "%s", id)}) }
 }
 
-// objectState are the configuration files that only objects are in, by name.
+// objectState contains the configuration files that store only objects, by name.
 type objectState struct {
 	objects map[string]*objectFile
 	// acmeOmitsContacts is set by [Faults.ACMEOmitsContacts].
 	acmeOmitsContacts bool
 }
 
-// objectFile is such a file: its sections in their order. Those of an unwritten one are
-// PVE's defaults.
+// objectFile is one such file, with its sections in order. An unwritten file contains PVE's
+// defaults.
 type objectFile struct {
 	order     []string
 	byID      map[string]params
 	unwritten bool
 }
 
-// objectFile is a file by its name; one that was never written is empty.
+// objectFile returns a file by name. A file that was never written is empty.
 func (l *Lab) objectFile(name string) *objectFile {
 	if l.objects[name] == nil {
 		if l.objects == nil {
@@ -116,7 +115,8 @@ func (f *objectFile) remove(id string) {
 	delete(f.byID, id)
 }
 
-// copy is the file as it is now: sections are replaced, never changed.
+// copy returns a snapshot of the file. A shallow copy is enough because sections are replaced,
+// never modified.
 func (f *objectFile) copy() *objectFile {
 	return &objectFile{order: slices.Clone(f.order), byID: maps.Clone(f.byID), unwritten: f.unwritten}
 }
@@ -171,7 +171,7 @@ func (k *objectKind) guarded(h handler) handler {
 	}
 }
 
-// created is the path of the creation.
+// created returns the path of the POST that creates an object.
 func (k *objectKind) created() string {
 	if k.createAtItem {
 		return k.list + "/{" + k.key + "}"
@@ -179,7 +179,7 @@ func (k *objectKind) created() string {
 	return k.list
 }
 
-// find is an object of this kind in a file, nil where there is none: others may share it.
+// find returns an object of this kind from a file, or nil. Other kinds may share the file.
 func (k *objectKind) find(file *objectFile, id string) params {
 	conf := file.byID[id]
 	if _, ours := k.types[conf.str("type")]; !ours {
@@ -188,7 +188,7 @@ func (k *objectKind) find(file *objectFile, id string) params {
 	return conf
 }
 
-// absent is the refusal of an id that is not there.
+// absent returns the error for an unknown ID, or nil if the method has none.
 func (k *objectKind) absent(method, id string) error {
 	if refuse := k.missing[method]; refuse != nil {
 		return refuse(id)
@@ -196,7 +196,7 @@ func (k *objectKind) absent(method, id string) error {
 	return nil
 }
 
-// looked is what a GET looks at.
+// looked returns the file that a GET reads.
 func (k *objectKind) looked(c *call) *objectFile {
 	if k.view != nil {
 		return k.view(c)
@@ -230,8 +230,8 @@ func (k *objectKind) readOne(c *call) (any, error) {
 	return k.show(c, file, id), nil
 }
 
-// show is an object with the JSON types that the schema gives its properties. Only the
-// configuration has a digest.
+// show formats an object with the JSON types from the schema. Only the configuration has a digest,
+// not a view.
 func (k *objectKind) show(c *call, file *objectFile, id string) map[string]any {
 	out := k.typed(c, k.find(file, id))
 	if k.named {

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// fails puts before an error what failed.
+// fails prefixes an error with the operation that failed.
 func (k *objectKind) fails(c *call, err error) error {
 	if what := k.failed[c.method]; what != "" {
 		return prefixed(what, err)
@@ -41,7 +41,7 @@ func (k *objectKind) create(c *call) (any, error) {
 	return nil, k.fails(c, err)
 }
 
-// given are the properties that a call sets.
+// given returns the properties that a request sets.
 func (k *objectKind) given(c *call) params {
 	set := maps.Clone(c.params)
 	for _, name := range append(words("type digest delete lock-token"), k.key) {
@@ -105,13 +105,12 @@ func (k *objectKind) remove(c *call) (any, error) {
 	return nil, nil
 }
 
-// properties are what a section's type makes of its properties. Those that are fixed, of
-// the others, are so once the object is there. Without any named, all that the schema has
-// are optional.
+// properties lists the properties of a section type. fixed are those of the required and optional
+// ones that cannot change after creation. If none are listed, all properties in the schema are
+// optional.
 type properties struct{ required, optional, fixed []string }
 
-// check refuses properties that the type does not have, or not any more once an object
-// is there, and at creation what lacks.
+// check rejects unknown properties, changes to fixed ones and, on creation, missing required ones.
 func (p properties) check(given params, create bool) error {
 	if p.any() {
 		return nil
@@ -134,7 +133,7 @@ func (p properties) check(given params, create bool) error {
 
 func (p properties) any() bool { return len(p.required)+len(p.optional) == 0 }
 
-// checkRemoval refuses to take away what has to stay.
+// checkRemoval rejects deleting properties that must stay.
 func (p properties) checkRemoval(remove []string, given params) error {
 	for _, name := range remove {
 		switch {

@@ -9,16 +9,16 @@ import (
 	"unicode"
 )
 
-// PVE writes most configuration files without an encoding and reads them as bytes, each of
-// which becomes one character in a response. Perl writes text within Latin-1 byte for byte.
-// One character above U+00FF has it write the whole file as UTF-8, the other sections too.
+// PVE writes most configuration files without an encoding and reads them as bytes, each of which
+// becomes one character in a response. Perl writes Latin-1 text byte for byte. A single character
+// above U+00FF makes it write the whole file as UTF-8, including the other sections.
 
 // isWide reports whether a text has a character above U+00FF.
 func isWide(text string) bool {
 	return strings.ContainsFunc(text, func(r rune) bool { return r > unicode.MaxLatin1 })
 }
 
-// asBytes is a text with one character for each of its bytes.
+// asBytes returns a string with one character for each byte of text.
 func asBytes(text string) string {
 	chars := make([]rune, len(text))
 	for i := range len(text) {
@@ -27,11 +27,11 @@ func asBytes(text string) string {
 	return string(chars)
 }
 
-// trimBytes drops the whitespace around a value as Perl does for bytes: that of ASCII.
+// trimBytes trims ASCII whitespace, as Perl does for byte strings.
 func trimBytes(text string) string { return strings.Trim(text, " \t\n\r\f\v") }
 
-// percentEncoded is what PVE reads back of a text that it percent-encodes in its file. Spaces
-// are not encoded, so that the outer ones get lost, and Perl treats "0" as empty.
+// percentEncoded returns what PVE reads back of a text that it stores percent-encoded. Spaces are
+// not encoded, so leading and trailing ones are lost, and Perl treats "0" as empty.
 func percentEncoded(text string) string {
 	if text = strings.Trim(text, " "); text == "0" {
 		return ""
@@ -41,7 +41,7 @@ func percentEncoded(text string) string {
 
 var percentEscape = regexp.MustCompile(`%[0-9A-Fa-f]{2}`)
 
-// percentDecoded is what PVE makes of a text within Latin-1 that it treats as percent-encoded UTF-8.
+// percentDecoded decodes Latin-1 text as percent-encoded UTF-8, as PVE does.
 func percentDecoded(text string) string {
 	var raw []byte
 	for _, r := range text {
@@ -54,7 +54,7 @@ func percentDecoded(text string) string {
 	return strings.ToValidUTF8(string(raw), "\uFFFD")
 }
 
-// texts are the values of a parameter, which may be an array.
+// texts returns the values of a parameter, which may be an array.
 func (p params) texts(name string) []string {
 	if all, ok := p[name].([]string); ok {
 		return all
@@ -62,7 +62,7 @@ func (p params) texts(name string) []string {
 	return []string{p.str(name)}
 }
 
-// lineFeeds refuses what cannot be one line of a section.
+// lineFeeds rejects values that contain a line break.
 func (p params) lineFeeds() error {
 	for name := range p {
 		if slices.ContainsFunc(p.texts(name), func(text string) bool { return strings.ContainsAny(text, "\r\n") }) {
@@ -72,7 +72,7 @@ func (p params) lineFeeds() error {
 	return nil
 }
 
-// rewritten is a copy of a section with each text passed through a function.
+// rewritten returns a copy of a section with each text passed through rewrite.
 func (p params) rewritten(rewrite func(name, text string) string) params {
 	out := maps.Clone(p)
 	for name, value := range p {
@@ -90,7 +90,7 @@ func (p params) rewritten(rewrite func(name, text string) string) params {
 	return out
 }
 
-// textStyle is how a file holds the texts of its sections.
+// textStyle is how a file encodes the text in its sections.
 type textStyle int
 
 const (
@@ -98,7 +98,7 @@ const (
 	rawTexts textStyle = iota
 	// encodedComments are percent-encoded; the other texts are raw.
 	encodedComments
-	// utf8Texts are those of the files that PVE's Rust libraries write.
+	// utf8Texts is the style of the files that PVE's Rust libraries write.
 	utf8Texts
 )
 
@@ -107,7 +107,7 @@ func (s textStyle) isRaw(name string) bool {
 	return s == rawTexts || s == encodedComments && name != "comment"
 }
 
-// encoded is a property's text in a file that Perl writes as UTF-8.
+// encoded returns a property's text as it reads back from a file that Perl wrote as UTF-8.
 func (s textStyle) encoded(name, text string) string {
 	if s.isRaw(name) {
 		return asBytes(text)
@@ -141,8 +141,8 @@ func (s textStyle) store(file *objectFile, id string, conf params) error {
 	return nil
 }
 
-// settle is [textStyle.store] for a section that was changed in its place; all are the
-// sections of its file, with that one. [params.lineFeeds] comes before the change.
+// settle is [textStyle.store] for a section that was modified in place. all are the sections of its
+// file, including that one. Call [params.lineFeeds] before modifying it.
 func (s textStyle) settle(changed map[string]string, all []map[string]string) {
 	wide := false
 	for name, text := range changed {
@@ -160,7 +160,7 @@ func (s textStyle) settle(changed map[string]string, all []map[string]string) {
 	}
 }
 
-// settleResource has an HA resource's texts be what PVE reads back.
+// settleResource converts an HA resource's text to what PVE reads back.
 func (m *haManager) settleResource(changed section) {
 	var all []map[string]string
 	for _, r := range m.resources {
@@ -169,7 +169,7 @@ func (m *haManager) settleResource(changed section) {
 	rawTexts.settle(changed, all)
 }
 
-// settleGroup has an HA group's texts be what PVE reads back.
+// settleGroup converts an HA group's text to what PVE reads back.
 func (m *haManager) settleGroup(changed section) {
 	var all []map[string]string
 	for _, conf := range m.groups {
@@ -180,7 +180,8 @@ func (m *haManager) settleGroup(changed section) {
 
 var lineDecodeText = perlLine{"67", "67"}
 
-// decodeRuleComment decodes the comment of an HA rule, which PVE takes as if it came from its file.
+// decodeRuleComment decodes the comment of an HA rule, which PVE treats as if it had been read from
+// its file.
 func (c *call) decodeRuleComment() error {
 	if err := c.params.lineFeeds(); err != nil || !c.params.has("comment") {
 		return err
@@ -192,7 +193,7 @@ func (c *call) decodeRuleComment() error {
 	return nil
 }
 
-// encodeUserIDs is what writing user.cfg as UTF-8 does to the ids in it.
+// encodeUserIDs applies the effect of writing user.cfg as UTF-8 to the IDs in it.
 func (l *Lab) encodeUserIDs() {
 	users := make(map[string]*user, len(l.access.users))
 	for _, u := range l.access.users {

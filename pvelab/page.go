@@ -14,11 +14,11 @@ import (
 	"time"
 )
 
-// shownTasks and shownRequests are how many of the last ones the page shows.
+// shownTasks and shownRequests are the numbers of recent tasks and requests on the page.
 const (
 	shownTasks    = 25
 	shownRequests = 40
-	// keptRequests is how many [Lab.Requests] knows.
+	// keptRequests is the maximum number that [Lab.Requests] returns.
 	keptRequests = 5000
 )
 
@@ -27,21 +27,21 @@ var pageHTML string
 
 var pageTemplate = template.Must(template.New("page").Funcs(template.FuncMap{"megabytes": megabytes}).Parse(pageHTML))
 
-// Request is a request that was answered, without its parameters, among which are
+// Request is a record of a handled API request. It omits the parameters, which can contain
 // passwords.
 type Request struct {
 	Time time.Time
-	// Node is the one that answered, Agent what the client calls itself.
+	// Node is the node that received the request, and Agent the client's User-Agent header.
 	Node, Agent  string
 	Method, Path string
-	// Status is 0 where the connection was cut.
+	// Status is the HTTP status, or 0 if the connection was closed without a response.
 	Status int
 }
 
-// Requests are the last requests of the API on all nodes, the oldest first.
+// Requests returns the most recent API requests to all nodes, at most 5000, oldest first.
 func (l *Lab) Requests() []Request { return l.recent.last(keptRequests) }
 
-// requestLog keeps the last requests of all nodes.
+// requestLog stores the most recent requests to all nodes.
 type requestLog struct {
 	mu    sync.Mutex
 	lines []Request
@@ -56,7 +56,7 @@ func (r *requestLog) add(line Request) {
 	}
 }
 
-// last are the last n requests, the oldest first.
+// last returns the last n requests, oldest first.
 func (r *requestLog) last(n int) []Request {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -82,7 +82,7 @@ type (
 	}
 )
 
-// page is what the page shows.
+// page is the data for the page template.
 type page struct {
 	Version  string
 	Nodes    []nodeRow
@@ -92,11 +92,11 @@ type page struct {
 	Count    Count
 }
 
-// isPage reports whether a request is for the lab's page, where PVE has its web
+// isPage reports whether a request is for the lab's status page, which takes the place of PVE's web
 // interface.
 func isPage(req *http.Request) bool { return req.Method == http.MethodGet && req.URL.Path == "/" }
 
-// pageOf answers with the page, or with its changing part alone.
+// pageOf responds with the page, or with only its dynamic part.
 func (e *endpoint) pageOf(query url.Values) *response {
 	name := "page"
 	if query.Has("part") {
@@ -109,7 +109,7 @@ func (e *endpoint) pageOf(query url.Values) *response {
 	return &response{status: http.StatusOK, reason: http.StatusText(http.StatusOK), contentType: "text/html; charset=utf-8", body: body.Bytes()}
 }
 
-// page collects what there is to see.
+// page collects the data for the page.
 func (l *Lab) page() page {
 	p := page{Version: l.opts.Version, Requests: l.recent.last(shownRequests), Count: l.counter.Snapshot(), Tasks: l.tasks.lines()}
 	slices.Reverse(p.Requests)
@@ -130,7 +130,7 @@ func (l *Lab) page() page {
 	return p
 }
 
-// lines are the last tasks, the newest first.
+// lines returns the most recent tasks, newest first.
 func (s *taskStore) lines() []taskRow {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -148,7 +148,7 @@ func (s *taskStore) lines() []taskRow {
 	return lines
 }
 
-// noted adds an answered request of the API to those that the page shows.
+// noted adds a handled API request to the request log and returns resp.
 func (e *endpoint) noted(req *http.Request, path string, resp *response) *response {
 	status := resp.status
 	if resp.fate == fateDrop {
@@ -160,7 +160,7 @@ func (e *endpoint) noted(req *http.Request, path string, resp *response) *respon
 	return resp
 }
 
-// megabytes prints for humans what went over the wire.
+// megabytes formats the traffic counters for display.
 func megabytes(c Count) string {
 	const mega = 1e6
 	return fmt.Sprintf("%.1f MB in, %.1f MB out", float64(c.BytesIn)/mega, float64(c.BytesOut)/mega)

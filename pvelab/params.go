@@ -10,19 +10,19 @@ import (
 	"terraform-provider-proxmox/pvelab/internal/formats"
 )
 
-// params are a call's verified parameters, those in the path included. A value
-// is a string, or a []string for a parameter of type array.
+// params are a call's validated parameters, including those in the path. A value is a string, or a
+// []string for an array parameter.
 type params map[string]any
 
 func (p params) has(name string) bool { _, ok := p[name]; return ok }
 
-// str returns a parameter's text, "" when absent.
+// str returns a parameter's text, or "" if it is absent.
 func (p params) str(name string) string {
 	s, _ := p[name].(string)
 	return s
 }
 
-// integer returns a verified integer, 0 when absent.
+// integer returns a validated integer, or 0 if it is absent.
 func (p params) integer(name string) int {
 	n, _ := strconv.Atoi(p.str(name))
 	return n

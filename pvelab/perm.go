@@ -63,7 +63,7 @@ func newAccessControl(v version) *accessControl {
 	}
 }
 
-// checkUser refuses users that do not exist, are disabled or have expired.
+// checkUser rejects users that do not exist, are disabled or have expired.
 func (a *accessControl) checkUser(id string, now time.Time) error {
 	u := a.users[id]
 	switch {
@@ -77,10 +77,9 @@ func (a *accessControl) checkUser(id string, now time.Time) error {
 	return nil
 }
 
-// privileges returns what a user or token holds on a path; the value tells
-// whether the privilege propagates further down. A privilege-separated token
-// holds what both it and its user hold. The path "" stands for one that PVE cannot
-// make out.
+// privileges returns the privileges of a user or token on a path, mapped to whether each
+// propagates. A privilege-separated token has the intersection of its own and its user's
+// privileges. The path "" represents one that PVE cannot parse.
 func (l *Lab) privileges(id, path string) map[string]bool {
 	if id == rootUser {
 		return l.allPrivileges()
@@ -117,8 +116,8 @@ func (l *Lab) allPrivileges() map[string]bool {
 	return l.access.roles["Administrator"].privs
 }
 
-// grantedTo collects the privileges of the roles set for a user or token along
-// the path, and of those on pools that hold the path's object.
+// grantedTo collects the privileges of the roles assigned to a user or token along the path and on
+// pools that contain the path's object.
 func (l *Lab) grantedTo(id, path string) map[string]bool {
 	roles := l.withPools(id, path, l.access.rolesOn(id, path))
 	privs := map[string]bool{}
@@ -134,8 +133,8 @@ func (l *Lab) grantedTo(id, path string) map[string]bool {
 	return privs
 }
 
-// withPools adds the roles on pools that hold the guest or storage of the path.
-// NoAccess wins, on the path as on the pool, and pools propagate nothing.
+// withPools adds the roles on pools that contain the path's guest or storage. NoAccess on the path
+// or on a pool overrides all other roles, and roles from pools do not propagate.
 func (l *Lab) withPools(id, path string, roles map[string]bool) map[string]bool {
 	if _, ok := roles[roleNoAccess]; ok {
 		return roles
@@ -165,9 +164,9 @@ func (p *pool) holds(path string) bool {
 	return ok && p.storages[id]
 }
 
-// rolesOn returns the roles set for a user or token on a path: those of the
-// nearest level that says anything, a token's or user's before its groups'. The
-// value tells whether the role propagates.
+// rolesOn returns the roles of a user or token on a path, mapped to whether each propagates. They
+// come from the nearest level that has an entry, where the user's or token's own entries override
+// those of its groups.
 func (a *accessControl) rolesOn(id, path string) map[string]bool {
 	roles := map[string]bool{}
 	for _, level := range levels(path) {
@@ -215,9 +214,8 @@ func levels(path string) []string {
 
 var cleanPathRE = regexp.MustCompile(`^[[:alnum:].\-_/]+$`)
 
-// normalizePath drops doubled and trailing slashes; a path with characters that
-// none may have becomes "", on which nobody but root holds anything, and ok is
-// false.
+// normalizePath removes repeated and trailing slashes. For a path with invalid characters it
+// returns "", on which only root has privileges, and false.
 func normalizePath(path string) (string, bool) {
 	if path == "" {
 		return "", false
@@ -229,7 +227,7 @@ func normalizePath(path string) (string, bool) {
 	return clean, true
 }
 
-// can reports whether the caller holds all privileges on the path.
+// can reports whether the caller has all of the privileges on the path.
 func (c *call) can(path string, privs ...string) bool {
 	held := c.lab.privileges(c.auth.id(), path)
 	for _, p := range privs {
@@ -240,7 +238,7 @@ func (c *call) can(path string, privs ...string) bool {
 	return true
 }
 
-// canAny reports whether the caller holds one of the privileges on the path.
+// canAny reports whether the caller has any of the privileges on the path.
 func (c *call) canAny(path string, privs ...string) bool {
 	held := c.lab.privileges(c.auth.id(), path)
 	for _, p := range privs {
@@ -251,7 +249,7 @@ func (c *call) canAny(path string, privs ...string) bool {
 	return false
 }
 
-// require returns PVE's refusal naming the first privilege that is missing.
+// require returns PVE's permission error for the first missing privilege, or nil.
 func (c *call) require(path string, privs ...string) error {
 	for _, p := range privs {
 		c.lab.questions.note(c.userAgent, path, []string{p})
@@ -262,7 +260,7 @@ func (c *call) require(path string, privs ...string) error {
 	return nil
 }
 
-// requireAny returns PVE's refusal where none of the privileges is held.
+// requireAny returns PVE's permission error if the caller has none of the privileges.
 func (c *call) requireAny(path string, privs ...string) error {
 	c.lab.questions.note(c.userAgent, path, privs)
 	if c.canAny(path, privs...) {
@@ -271,19 +269,19 @@ func (c *call) requireAny(path string, privs ...string) error {
 	return denied(path, privs...)
 }
 
-// isRootPassword reports whether root@pam asks by ticket: some settings are
-// refused even to a token of root.
+// isRootPassword reports whether the caller is root@pam with a ticket. Some settings are denied
+// even to root's tokens.
 func (c *call) isRootPassword() bool { return c.auth.user == rootUser && c.auth.token == "" }
 
-// principal is who asks.
+// principal is the authenticated caller.
 type principal struct {
-	// user is user@realm, "" for nobody.
+	// user is user@realm, or "" if unauthenticated.
 	user string
-	// token is the full token id user@realm!name, "" for a ticket.
+	// token is the full token ID user@realm!name, or "" for a ticket.
 	token string
 }
 
-// id is how permission checks and tasks name the principal.
+// id returns the principal's name in permission checks and tasks.
 func (p principal) id() string {
 	if p.token != "" {
 		return p.token
@@ -293,7 +291,7 @@ func (p principal) id() string {
 
 type tokenSecret struct{ id, secret string }
 
-// builtinRoles are the roles that a version of PVE comes with.
+// builtinRoles returns the built-in roles of a PVE version.
 func builtinRoles(v version) map[string]*role {
 	roles := map[string]*role{}
 	for name, privs := range pveroles.Builtin(v.has(agentPrivileges)) {

@@ -7,18 +7,17 @@ import (
 	"sync"
 )
 
-// Question is one that the access control was asked on behalf of a client:
-// whether it holds one of some privileges on a path. What only filters a list is
-// none.
+// Question is a privilege check that the lab made for a client: whether the client has any of
+// Privileges on Path. Checks that only filter a list are not recorded.
 type Question struct {
-	// Agent is what the client calls itself (User-Agent).
+	// Agent is the client's User-Agent header.
 	Agent string
 	Path  string
-	// Privileges are separated by "|": one of them suffices.
+	// Privileges are alternatives separated by "|". Any one of them is sufficient.
 	Privileges string
 }
 
-// questions remembers each distinct question.
+// questions records each distinct privilege check.
 type questions struct {
 	mu    sync.Mutex
 	asked map[Question]bool
@@ -36,8 +35,7 @@ func (q *questions) note(agent, path string, privs []string) {
 	q.asked[Question{Agent: agent, Path: path, Privileges: strings.Join(privs, "|")}] = true
 }
 
-// Questions are the distinct questions that the access control was asked until
-// now, in the order of their paths.
+// Questions returns the distinct privilege checks made so far, sorted by path.
 func (l *Lab) Questions() []Question {
 	l.questions.mu.Lock()
 	defer l.questions.mu.Unlock()

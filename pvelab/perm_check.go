@@ -12,8 +12,8 @@ import (
 
 var placeholderRE = regexp.MustCompile(`\{([^}]+)\}`)
 
-// permitted evaluates a method's permissions as the schema writes them. The
-// parameters are unverified: PVE checks permissions first.
+// permitted evaluates a method's permissions from the schema. The parameters are not validated yet,
+// because PVE checks permissions first.
 func (c *call) permitted(p *apischema.Permissions, raw map[string]any) error {
 	who := c.auth.id()
 	switch {
@@ -61,7 +61,7 @@ func (pc *permCheck) eval(check []any) error {
 		}
 		for _, sub := range args {
 			err := pc.eval(list(sub))
-			if err == nil || text(list(sub)[0]) == "and" { // PVE's "and" refuses for itself.
+			if err == nil || text(list(sub)[0]) == "and" { // In PVE, a failed "and" raises its own error.
 				return err
 			}
 		}
@@ -78,7 +78,8 @@ func (pc *permCheck) eval(check []any) error {
 	return fail("unknown permission test")
 }
 
-// oneOf reports whether alternatives are one question: for one of some privileges on a path.
+// oneOf reports whether the alternatives amount to a single check for any of several privileges on
+// one path.
 func (pc *permCheck) oneOf(alternatives []any) (path string, privileges []string, one bool) {
 	for _, each := range alternatives {
 		test := list(each)
@@ -103,12 +104,12 @@ func (pc *permCheck) perm(args []any) error {
 	return pc.call.require(path, texts(args[1])...)
 }
 
-// permModify is the right to change the access control of a path: the object's
-// own allocation privilege will do.
+// permModify checks that the caller may change a path's ACL. The object's own Allocate privilege is
+// sufficient.
 func (pc *permCheck) permModify(path string) error {
 	path, ok := normalizePath(path)
 	if !ok {
-		return nil // The method refuses it.
+		return nil // The handler rejects it.
 	}
 	privs := []string{"Permissions.Modify"}
 	for prefix, p := range map[string]string{
@@ -139,8 +140,8 @@ func (pc *permCheck) userParam(test string) error {
 	return pc.call.require("/access/realm/"+realm, test)
 }
 
-// userGroup needs a privilege on all groups, or on one that the user is in, and
-// for new memberships on each group named.
+// userGroup requires a privilege on all groups, or on one of the user's groups and on each group
+// that the request names.
 func (pc *permCheck) userGroup(privs []string, opts map[string]string) error {
 	access := pc.call.lab.access
 	id := pc.value("userid")
@@ -188,7 +189,7 @@ func (pc *permCheck) value(name string) string {
 	return s
 }
 
-// fill puts parameters into a path template; what is absent leaves nothing.
+// fill substitutes parameters into a path template. Absent ones become empty.
 func (pc *permCheck) fill(template string) string {
 	return placeholderRE.ReplaceAllStringFunc(template, func(m string) string {
 		return pc.value(m[1 : len(m)-1])

@@ -5,15 +5,15 @@ import (
 	"strings"
 )
 
-// pool groups guests and storages; rights on /pool/<id> hold on its members.
-// Its id is a path of up to three names.
+// pool groups guests and storages. Privileges on /pool/<id> apply to its members. Its ID is a path
+// of up to three names.
 type pool struct {
 	id, comment string
 	vms         map[int]bool
 	storages    map[string]bool
 }
 
-// memberPaths are the members' paths in the access control list.
+// memberPaths returns the ACL paths of the pool's members.
 func (p *pool) memberPaths() []string {
 	var out []string
 	for vmid := range p.vms {
@@ -27,7 +27,7 @@ func (p *pool) memberPaths() []string {
 
 func guestPath(vmid int) string { return "/vms/" + strconv.Itoa(vmid) }
 
-// poolOf is the pool that a guest belongs to, or nil.
+// poolOf returns the pool that a guest belongs to, or nil.
 func (l *Lab) poolOf(vmid int) *pool {
 	for _, p := range l.pools {
 		if p.vms[vmid] {
@@ -47,7 +47,7 @@ func (l *Lab) addToPool(id string, vmid int) {
 	}
 }
 
-// removeGuestAccess forgets a destroyed guest's membership and the rights on it.
+// removeGuestAccess removes a destroyed guest's pool membership and ACL entries.
 func (l *Lab) removeGuestAccess(vmid int) {
 	if p := l.poolOf(vmid); p != nil {
 		delete(p.vms, vmid)
@@ -65,7 +65,7 @@ func (l *Lab) routePools() {
 	l.handle("DELETE", "/pools/{poolid}", poolDelete)
 }
 
-// pool finds the pool that a call names.
+// pool returns the pool that the request names.
 func (c *call) pool() (*pool, error) {
 	id := c.params.str("poolid")
 	if p := c.lab.pools[id]; p != nil {
@@ -104,7 +104,7 @@ func poolRead(c *call) (any, error) {
 	return p.asAPI(c), nil
 }
 
-// asAPI shows a pool with the members that still exist, as last broadcast.
+// asAPI formats a pool with the members that still exist, as of the last broadcast.
 func (p *pool) asAPI(c *call) map[string]any {
 	l, kind := c.lab, c.params.str("type")
 	members := []map[string]any{}
@@ -170,7 +170,7 @@ func poolUpdate(c *call) (any, error) {
 	return nothing(c)
 }
 
-// update changes a copy first: PVE writes user.cfg only when all went well.
+// update works on a copy, because PVE writes user.cfg only if every change succeeds.
 func (p *pool) update(c *call) error {
 	next := p.clone()
 	if c.params.has("comment") {
@@ -210,8 +210,7 @@ func (p *pool) clone() *pool {
 	return next
 }
 
-// changeGuest adds or removes a guest; it returns the pool that the guest has to
-// leave for it.
+// changeGuest adds or removes a guest. It returns the pool that the guest must leave, if any.
 func (p *pool) changeGuest(c *call, vmid int) (*pool, error) {
 	path := guestPath(vmid)
 	if !c.permModify(path) {
@@ -268,8 +267,8 @@ func poolDelete(c *call) (any, error) {
 		return nil, prefixed("delete pool failed", err)
 	}
 	delete(c.lab.pools, p.id)
-	// PVE looks for the pool's rights among the children of /pool: it finds those of
-	// an outer pool, with all below, and never those of a nested one.
+	// PVE looks for the pool's ACL entries among the children of /pool. It finds those of a
+	// top-level pool and everything below it, but never those of a nested pool.
 	path := "/pool/" + p.id
 	if !strings.Contains(p.id, "/") {
 		c.lab.dropACL(func(e aclEntry) bool { return e.path == path || strings.HasPrefix(e.path, path+"/") })
@@ -277,7 +276,7 @@ func poolDelete(c *call) (any, error) {
 	return nothing(c)
 }
 
-// checkEmpty ignores members that are gone.
+// checkEmpty fails if the pool has members or subpools. Members that no longer exist are ignored.
 func (l *Lab) checkEmpty(p *pool) error {
 	for _, id := range sortedKeys(l.pools) {
 		rest, nested := strings.CutPrefix(id, p.id+"/")

@@ -4,45 +4,44 @@ import (
 	"time"
 )
 
-// qemuState is what the guests' endpoints keep in the lab.
+// qemuState is the state of the guest endpoints.
 type qemuState struct {
 	guests  map[int]*guest
 	locks   *guestLocks
 	lastPID int
-	// deaf guests ignore ACPI and agent requests to shut down; those in mute
-	// have no agent running. Both by vmid, whether or not the guest exists yet.
+	// deaf guests ignore ACPI and agent shutdown requests, and mute guests have no running agent.
+	// Both are keyed by VMID, whether or not the guest exists yet.
 	deaf, mute map[int]bool
-	// services are the states of guests' units of systemd.
+	// services are the states of systemd units in guests, by VMID.
 	services map[int]map[string]string
-	// cloudInitErrors are what cloud-init fails with, by vmid.
+	// cloudInitErrors are the injected cloud-init errors, by VMID.
 	cloudInitErrors map[int]string
-	// leaseTime is how long after a guest's start DHCP gives it its addresses.
+	// leaseTime is the delay between a guest's start and its DHCP leases.
 	leaseTime time.Duration
-	// held are the guests whose CD-ROM drives do not let go of their media.
+	// held are the guests whose CD-ROM drives do not eject their media.
 	held map[int]bool
 }
 
-// IgnoreShutdown makes a guest ignore requests to shut down, or heed them again.
-// The guest need not exist yet.
+// IgnoreShutdown makes a guest ignore shutdown requests. Passing false clears the fault. The guest
+// need not exist yet.
 func (f *Faults) IgnoreShutdown(vmid int, ignore bool) {
 	f.lab.locked(func() { f.lab.deaf[vmid] = ignore })
 }
 
-// MuteAgent keeps a guest's agent from answering, or lets it answer again. The
-// guest need not exist yet.
+// MuteAgent stops a guest's QEMU agent from responding. Passing false clears the fault. The guest
+// need not exist yet.
 func (f *Faults) MuteAgent(vmid int, mute bool) {
 	f.lab.locked(func() { f.lab.mute[vmid] = mute })
 }
 
-// HoldMedia keeps a running guest's CD-ROM drives from letting go of what is in
-// them, or lets them again: QEMU does not answer in time. The guest need not
-// exist yet.
+// HoldMedia prevents a running guest's CD-ROM drives from ejecting their media, so that the QEMU
+// command times out. Passing false clears the fault. The guest need not exist yet.
 func (f *Faults) HoldMedia(vmid int, hold bool) {
 	f.lab.locked(func() { f.lab.held[vmid] = hold })
 }
 
-// Unlock lifts the lock in a guest's configuration, as "qm unlock" and "pct unlock" do
-// on its node: the API has no call for it.
+// Unlock removes the lock from a guest's configuration, like "qm unlock" or "pct unlock" on its
+// node. The API has no call for this.
 func (f *Faults) Unlock(vmid int) {
 	f.lab.locked(func() {
 		if g := f.lab.guests[vmid]; g != nil {
@@ -51,8 +50,8 @@ func (f *Faults) Unlock(vmid int) {
 	})
 }
 
-// SetService gives a service in a guest a state, such as "active" or "failed". The
-// guest need not exist yet; a service that nobody has set is "inactive".
+// SetService sets the state of a systemd unit in a guest, such as "active" or "failed". Units
+// default to "inactive". The guest need not exist yet.
 func (f *Faults) SetService(vmid int, unit, state string) {
 	f.lab.locked(func() {
 		if f.lab.services[vmid] == nil {
@@ -97,12 +96,12 @@ func (l *Lab) routeQemu() {
 	l.routeCloudInit(vm + "/cloudinit")
 }
 
-// index answers a directory of the tree of paths.
+// index returns a handler that lists a directory of the API tree.
 func index(names ...string) handler {
 	return func(*call) (any, error) { return subdirs("subdir", names...), nil }
 }
 
-// guestIndex is an index that only an existing guest has.
+// guestIndex is like index, but fails unless the guest exists.
 func guestIndex(names ...string) handler {
 	return func(c *call) (any, error) {
 		if _, err := c.namedGuest(); err != nil {
@@ -112,7 +111,7 @@ func guestIndex(names ...string) handler {
 	}
 }
 
-// vm returns the VM that a call names, if its configuration is on the node.
+// vm returns the VM that the request names, if its configuration is on the node.
 func (c *call) vm() (*guest, error) { return c.lab.vmOn(c.node, c.params.integer("vmid")) }
 
 func (l *Lab) vmOn(node string, vmid int) (*guest, error) {
@@ -127,8 +126,7 @@ func noVMConfig(node string, vmid int) error {
 	return fail("Configuration file 'nodes/%s/qemu-server/%d.conf' does not exist", node, vmid)
 }
 
-// runnable returns the VM with the text that PVE's test for a running process
-// dies with where there is none.
+// runnable is like vm, but fails with the message of PVE's check for a running process.
 func (c *call) runnable() (*guest, error) {
 	g, err := c.vm()
 	if err != nil {
@@ -137,7 +135,7 @@ func (c *call) runnable() (*guest, error) {
 	return g, nil
 }
 
-// refuseForToken refuses options that only root@pam itself may use.
+// refuseForToken rejects options that only root@pam itself may use.
 func (c *call) refuseForToken(names ...string) error {
 	for _, name := range names {
 		if c.params.boolean(name) && !c.isRootPassword() {
@@ -147,7 +145,7 @@ func (c *call) refuseForToken(names ...string) error {
 	return nil
 }
 
-// requireVM demands privileges on a VM, or on the pool it is created in.
+// requireVM requires privileges on a VM, or on the pool it is created in.
 func (c *call) requireVM(vmid int, pool string, privs ...string) error {
 	if pool != "" && c.can("/pool/"+pool, privs...) {
 		return nil
@@ -176,17 +174,17 @@ func listVMs(c *call) (any, error) {
 	return list, nil
 }
 
-// bootTime is how long a guest's operating system takes until it answers its
-// agent and heeds ACPI.
+// bootTime is how long a guest's operating system takes until its agent responds and it handles
+// ACPI.
 const bootTime = 11500 * time.Millisecond
 
-// isUp reports whether the guest's operating system runs.
+// isUp reports whether the guest's operating system is running.
 func (l *Lab) isUp(g *guest) bool { return g.run != nil && !g.run.paused && l.untilUp(g) <= 0 }
 
-// answers reports whether the guest's agent does.
+// answers reports whether the guest's agent responds.
 func (l *Lab) answers(g *guest) bool { return l.isUp(g) && g.run.agent && !l.mute[g.vmid] }
 
-// untilUp is what is left of the boot, in PVE's time.
+// untilUp returns the remaining boot time, in simulated time.
 func (l *Lab) untilUp(g *guest) time.Duration {
 	booting := float64(l.clock.Now().Sub(g.run.booted)) * l.opts.Speed
 	return bootTime - time.Duration(booting)

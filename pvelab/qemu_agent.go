@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// agentCommands are the calls that ask the guest without parameters.
+// agentCommands are the agent calls that take no parameters.
 var agentCommands = map[string]struct {
 	method string
 	answer func(l *Lab, g *guest) any
@@ -57,8 +57,7 @@ func askAgent(c *call, command string) (any, error) {
 	return map[string]any{"result": cmd.answer(c.lab, g)}, nil
 }
 
-// agent returns the VM once its agent answers. PVE waits three seconds for one
-// that does not.
+// agent returns the VM once its agent responds. PVE waits up to three seconds.
 func (c *call) agent() (*guest, error) {
 	g, err := c.vm()
 	if err != nil {
@@ -81,7 +80,8 @@ func (c *call) agent() (*guest, error) {
 	return g, nil
 }
 
-// pingWait is how long a ping of the agent takes at most: until it answers.
+// pingWait returns how long a ping of the agent takes: until the agent responds or the ping times
+// out.
 func (l *Lab) pingWait(g *guest) time.Duration {
 	if !g.run.agent || g.run.paused || l.mute[g.vmid] {
 		return pingTimeout
@@ -89,15 +89,14 @@ func (l *Lab) pingWait(g *guest) time.Duration {
 	return min(pingTimeout, l.untilUp(g))
 }
 
-// osInfo is the operating system of the recordings' guest.
+// osInfo is the operating system of the guest in the recordings.
 var osInfo = map[string]any{
 	"id": "labguest", "name": "Lab Guest", "pretty-name": "Lab Guest 1.0", "version-id": "1.0",
 	"kernel-release": "6.12.117+deb13-cloud-amd64", "machine": "x86_64",
 	"kernel-version": "#1 SMP PREEMPT_DYNAMIC Debian 6.12.117-1 (2026-11-12)",
 }
 
-// fsInfo shows the one file system of the recordings' guest: its cloud-init
-// image.
+// fsInfo is the only file system of the guest in the recordings: its cloud-init image.
 var fsInfo = []map[string]any{{
 	"name": "sr0", "mountpoint": "/mnt", "type": "iso9660",
 	"total-bytes": 376832, "used-bytes": 376832, "total-bytes-privileged": 376832,
@@ -107,7 +106,7 @@ var fsInfo = []map[string]any{{
 	}},
 }}
 
-// silentCommands end the agent, so that no success can be told.
+// silentCommands terminate the agent, so it cannot report success.
 var silentCommands = []string{"guest-shutdown", "guest-suspend-disk", "guest-suspend-hybrid", "guest-suspend-ram"}
 
 func agentInfo() map[string]any {
@@ -137,8 +136,8 @@ func (g *guest) vcpus() []map[string]any {
 	return list
 }
 
-// interfaces are the guest's: the loopback and one per NIC, with the addresses
-// that cloud-init gave them, and DHCP where it leases any.
+// interfaces returns the guest's interfaces: the loopback and one per NIC. They have the addresses
+// from cloud-init, and those from DHCP if leases is set.
 func (g *guest) interfaces(leases bool) []map[string]any {
 	list := []map[string]any{networkInterface("lo", "00:00:00:00:00:00",
 		netip.MustParsePrefix("127.0.0.1/8"), netip.MustParsePrefix("::1/128"))}
@@ -182,8 +181,8 @@ func networkInterface(name, mac string, addresses ...netip.Prefix) map[string]an
 	return i
 }
 
-// addresses are those of a NIC whose link is up. A guest with a cloud-init image
-// or a seed has what that says; one without asks DHCP.
+// addresses returns the addresses of a NIC whose link is up. They come from the cloud-init image or
+// the seed if the guest has one, and from DHCP otherwise.
 func (g *guest) addresses(n int, dev nic) []netip.Prefix {
 	if dev["link_down"] == "1" {
 		return nil
@@ -214,8 +213,8 @@ func (g *guest) addresses(n int, dev nic) []netip.Prefix {
 	return list
 }
 
-// LateLeases has DHCP give a guest its addresses so late after its start, in the
-// lab's time.
+// LateLeases delays every guest's DHCP addresses until the given simulated time after the guest
+// starts.
 func (f *Faults) LateLeases(after time.Duration) {
 	f.lab.locked(func() { f.lab.leaseTime = after })
 }
@@ -225,15 +224,15 @@ func (l *Lab) leases(g *guest) bool {
 	return float64(l.clock.Now().Sub(g.run.started))*l.opts.Speed >= float64(l.leaseTime)
 }
 
-// leasedAddress is what a DHCP server on the bridge would give: always the same
-// for one address of hardware, from a network of the bridge's own.
+// leasedAddress returns the address that a DHCP server on the bridge would assign. It is stable for
+// a MAC address, and each bridge has its own network.
 func leasedAddress(dev nic) netip.Prefix {
 	sum := sha256.Sum256([]byte(strings.ToLower(dev["macaddr"])))
 	bridge := sha256.Sum256([]byte(dev["bridge"] + "." + dev["tag"]))
 	return netip.PrefixFrom(netip.AddrFrom4([4]byte{10, bridge[0], sum[0], 2 + sum[1]%250}), 16)
 }
 
-// linkLocal is the address that IPv6 derives from a hardware address.
+// linkLocal returns the IPv6 link-local address of a MAC address.
 func linkLocal(mac string) (netip.Prefix, bool) {
 	hw, err := net.ParseMAC(mac)
 	if err != nil || len(hw) != 6 {
@@ -244,14 +243,13 @@ func linkLocal(mac string) (netip.Prefix, bool) {
 	}), 64), true
 }
 
-// execResult is what a command that ran in the guest left.
+// execResult is the output and exit code of a command that ran in the guest.
 type execResult struct {
 	out  string
 	code int
 }
 
-// systemctl answers `systemctl is-active -- UNIT` in a guest, as systemd does; ok
-// is false for every other command.
+// systemctl simulates `systemctl is-active -- UNIT` in a guest. ok is false for any other command.
 func (l *Lab) systemctl(g *guest, command []string) (r execResult, ok bool) {
 	if len(command) != 4 || command[0] != "systemctl" || command[1] != "is-active" {
 		return execResult{}, false
@@ -263,8 +261,7 @@ func (l *Lab) systemctl(g *guest, command []string) (r execResult, ok bool) {
 	return r, true
 }
 
-// agentExec runs a command in the guest; the lab's guest echoes what it does not
-// know.
+// agentExec runs a command in the guest. The simulated guest echoes unknown commands.
 func agentExec(c *call) (any, error) {
 	g, err := c.agent()
 	if err != nil {

@@ -19,9 +19,9 @@ type cloning struct {
 	target, snapname      string
 	full, fullGiven       bool
 	running               bool
-	// source is the configuration that is cloned, conf the clone's.
+	// source is the configuration being cloned, and conf the clone's.
 	source, conf guestConfig
-	// drives are cloned in this order; those in copied in full.
+	// drives are cloned in this order. Those in copied are full copies.
 	drives []string
 	copied map[string]bool
 	made   []*volume
@@ -44,12 +44,11 @@ func cloneVM(c *call) (any, error) {
 	if err := cl.loadAndCheck(); err != nil {
 		return nil, err
 	}
-	// The task carries the source's id; nothing in it names the clone's.
+	// The task has the source's VMID and does not mention the clone's.
 	return c.lab.startTask(c, c.node, "qmclone", strconv.Itoa(cl.vmid), cl.work), nil
 }
 
-// loadAndCheck is done before the answer and again in the worker, under the
-// source's lock.
+// loadAndCheck runs before the response and again in the task, under the source's lock.
 func (cl *cloning) loadAndCheck() error {
 	c, l := cl.c, cl.c.lab
 	if err := cl.checkPlaces(); err != nil {
@@ -129,8 +128,8 @@ func (cl *cloning) checkPlaces() error {
 	return nil
 }
 
-// checkStorages asks for space on the target storage of every disk and reports
-// whether all drives of the source lie on shared storages.
+// checkStorages checks Datastore.AllocateSpace on every disk's target storage, and reports whether
+// all of the source's drives are on shared storage.
 func (cl *cloning) checkStorages() (shared bool, err error) {
 	shared = true
 	for _, key := range cl.source.drives() {
@@ -166,14 +165,14 @@ func (cl *cloning) checkMappings() error {
 	return nil
 }
 
-// leftBehind are options that belong to the source alone.
+// leftBehind are the options that a clone does not inherit.
 var leftBehind = map[string]bool{
 	"lock": true, "parent": true, "snaptime": true, "vmstate": true, "runningcpu": true,
 	"runningmachine": true, "running-nets-host-mtu": true, "template": true,
 }
 
-// plan draws up the clone's configuration, with new addresses, and the drives
-// that have to be copied or linked.
+// plan prepares the clone's configuration, with new MAC addresses, and lists the drives to copy or
+// link.
 func (cl *cloning) plan() error {
 	cl.conf, cl.drives, cl.copied = guestConfig{"lock": "clone"}, nil, map[string]bool{}
 	for _, key := range sortedKeys(cl.source) {
@@ -240,7 +239,7 @@ func (cl *cloning) clone(t *task) error {
 	return nil
 }
 
-// interrupted words the end of a stopped worker as PVE's storage tools do.
+// interrupted rewords the error of a stopped worker as PVE's storage tools report it.
 func interrupted(err error) error {
 	if errors.Is(err, errInterrupted) {
 		return errors.New(strings.ReplaceAll(err.Error(), errInterrupted.Error(), "interrupted by signal"))
@@ -248,8 +247,8 @@ func interrupted(err error) error {
 	return err
 }
 
-// writeStub makes the clone's configuration file: for now it holds the lock and
-// a comment, which reads as a description.
+// writeStub creates the clone's configuration file, which at first contains only the lock and a
+// comment that reads as a description.
 func (cl *cloning) writeStub() {
 	uuid := newUUID()
 	smbios := parseProps(cl.conf["smbios1"], "")
@@ -269,8 +268,8 @@ func (cl *cloning) writeStub() {
 	cl.c.lab.copyFirewall(cl.vmid, cl.newid)
 }
 
-// copyDrives copies one drive after the other and writes the configuration
-// after each: from the first on it shows name and description, still locked.
+// copyDrives copies the drives in order and writes the configuration after each. After the first,
+// the clone shows its name and description but is still locked.
 func (cl *cloning) copyDrives(t *task) error {
 	for i, key := range cl.drives {
 		if err := cl.copyDrive(t, key, parseDrive(cl.source[key])); err != nil {
@@ -319,7 +318,7 @@ func (cl *cloning) copyDrive(t *task, key string, d drive) error {
 	return nil
 }
 
-// newVolume makes the volume of the clone's drive and takes the time for it.
+// newVolume allocates the volume for the clone's drive and waits for the simulated allocation.
 func (cl *cloning) newVolume(t *task, key string, d drive) (v *volume, err error) {
 	err = t.step(func() error {
 		if cl.copied[key] {
@@ -347,7 +346,7 @@ func (cl *cloning) newVolume(t *task, key string, d drive) (v *volume, err error
 	return v, nil
 }
 
-// imageName is a volume id without its storage.
+// imageName returns a volume ID without its storage.
 func imageName(volid string) string {
 	_, name, _ := volumeParts(volid)
 	return name
@@ -382,7 +381,7 @@ func (l *Lab) copyTarget(node string, vmid int, d drive, storageID, format, key 
 	return v, nil
 }
 
-// transfer takes the time that copying a volume needs and logs its progress.
+// transfer simulates the time to copy a volume and logs the progress.
 func transfer(t *task, size int64) error {
 	step := copyTime(size) / transferSteps
 	for i := range transferSteps {
@@ -408,7 +407,7 @@ func (cl *cloning) undo(t *task) {
 	})
 }
 
-// finish unlocks the clone, moves it to its node and into its pool.
+// finish unlocks the clone, moves it to its node and adds it to its pool.
 func (cl *cloning) finish() {
 	l := cl.c.lab
 	delete(cl.conf, "lock")
