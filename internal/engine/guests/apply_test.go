@@ -19,8 +19,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// What Terraform can save depends on whether an apply ends with an error: that
-// taints the guest.
+// An apply that ends with an error taints the guest, so the outcome decides what Terraform can
+// save.
 func TestApplyOutcomes(t *testing.T) {
 	t.Parallel()
 	failed := errors.New("task failed")

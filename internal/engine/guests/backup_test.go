@@ -21,7 +21,7 @@ var backedUpKinds = map[string]protocol.Object{
 	},
 }
 
-// backedUpGuest is a guest whose backup a test holds.
+// backedUpGuest is a guest whose backup a test pauses.
 type backedUpGuest struct {
 	*protocol.Resource
 
@@ -52,7 +52,7 @@ func (g backedUpGuest) apply(t *testing.T, more protocol.Object) {
 	}
 }
 
-// wantStatus wants the status of the resource and of its data source, in a run of their own.
+// wantStatus checks the status of the resource and of its data source, in a new run.
 func (g backedUpGuest) wantStatus(t *testing.T, want string) {
 	t.Helper()
 
@@ -129,7 +129,7 @@ func TestPowerStoppedDuringStopModeBackup(t *testing.T) {
 	}
 }
 
-// TestPowerChangeTimesOutDuringBackup: also a token that may not see the backup's task waits.
+// A power change waits even if the token cannot see the backup's task.
 func TestPowerChangeTimesOutDuringBackup(t *testing.T) {
 	t.Parallel()
 

@@ -6,7 +6,7 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 )
 
-// A missing privilege is reported once for each object that it is about.
+// A missing privilege is reported once per object.
 func TestMissingPrivilegeIsReportedOnce(t *testing.T) {
 	t.Parallel()
 

@@ -11,9 +11,9 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
-// What Proxmox VE demands of texts in several kinds of objects.
+// Formats that Proxmox VE requires in several kinds of objects.
 var (
-	// MailAddress takes the letters of Latin-1 too, as PVE's pattern does.
+	// MailAddress also accepts Latin-1 letters, as PVE's pattern does.
 	MailAddress = settings.Matching(`[\w+~À-ÖØ-öø-ÿ-]+(\.[\w+~À-ÖØ-öø-ÿ-]+)*@[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)*`, `an email address such as "ann@example.com"`)
 	DottedName  = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?(\.[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?)*$`)
 	HostAddress = settings.Accepting(func(text string) bool {
@@ -24,12 +24,12 @@ var (
 	Unspaced = settings.Matching(`[^\s\x{85}\x{a0}]+`, "free of whitespace")
 )
 
-// Formatted is a text that PVE stores in some way and checks.
+// Formatted returns a text form with the given storage encoding and formats.
 func Formatted(how settings.Stored, formats ...settings.Format) settings.Text {
 	return settings.Text{Stored: how, Formats: formats}
 }
 
-// CalendarEvent is when a job is due.
+// CalendarEvent is the schedule of a job.
 var CalendarEvent = settings.Text{
 	Stored: settings.OneLine, Formats: []settings.Format{settings.CalendarEvent}, Validators: []validator.String{stringvalidator.LengthBetween(1, 128)},
 }
@@ -46,13 +46,13 @@ var NodeName = settings.Matching(hostLabel, "the name of a node")
 // ConfigName is the name of a section in one of PVE's configuration files.
 var ConfigName = settings.Matching(`[a-zA-Z][\w-]+`, "a name of at least two ASCII letters, digits, - and _ that begins with a letter")
 
-// NotBlank rejects a text that has only whitespace.
+// NotBlank rejects a text that contains only whitespace.
 var NotBlank = stringvalidator.RegexMatches(regexp.MustCompile(`[^\s\pZ]`), "must not be empty")
 
-// AtLeastOne is wanted where PVE takes none for its default, or for a mistake.
+// AtLeastOne is for sets where PVE treats an empty one as its default, or as an error.
 var AtLeastOne = []validator.Set{setvalidator.SizeAtLeast(1)}
 
-// The forms of hosts, as regular expressions.
+// Regular expressions for hosts.
 const (
 	hostLabel   = `[a-zA-Z0-9](?:[a-zA-Z0-9-]*[a-zA-Z0-9])?`
 	HostName    = hostLabel + `(?:\.` + hostLabel + `)*`
@@ -60,5 +60,5 @@ const (
 	HostAndPort = `(?:[a-zA-Z0-9.-]+|\[[0-9a-zA-Z:.-]+\])(?::\d+)?|` + IPv6Address + `(?:\.\d+)?`
 )
 
-// SectionText is how storage.cfg and the files of SDN store a value.
+// SectionText is how storage.cfg and the SDN files store a value.
 const SectionText = settings.OneLine | settings.Bytes

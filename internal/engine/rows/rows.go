@@ -1,4 +1,4 @@
-// Package rows has the rows and text formats that the tables of several kinds of objects
+// Package rows provides the rows and text formats that the tables of several kinds of objects
 // share.
 package rows
 
@@ -15,13 +15,14 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// WithForm is a setting with another form.
+// WithForm returns s with another form.
 func WithForm(s settings.Setting, form settings.Form) settings.Setting {
 	s.Form = form
 	return s
 }
 
-// IsEmptySet reports whether a set is known to say nothing: it is null, or has blank texts at most.
+// IsEmptySet reports whether a set is known to be empty: it is null, or contains only blank
+// strings.
 func IsEmptySet(value attr.Value) bool {
 	set, _ := value.(types.Set)
 	return !set.IsUnknown() && !slices.ContainsFunc(set.Elements(), func(item attr.Value) bool {
@@ -30,12 +31,12 @@ func IsEmptySet(value attr.Value) bool {
 	})
 }
 
-// Comment is the comment of an object, stored in one of the ways that PVE has.
+// Comment returns an object's comment setting, with the given storage encoding.
 func Comment(how settings.Stored) settings.Setting {
 	return settings.Setting{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: Formatted(how, settings.AtMost(4096)), Doc: "A comment."}
 }
 
-// Optional is an optional text property of a property string.
+// Optional returns an optional text property of a property string.
 func Optional(name, property, doc string) settings.Setting {
 	return settings.Setting{Name: name, Place: settings.Prop{Name: property}, Form: settings.Text{Stored: SectionText, Validators: []validator.String{NotBlank}}, Doc: doc}
 }
@@ -43,25 +44,25 @@ func Optional(name, property, doc string) settings.Setting {
 // IsUnknown reports whether a value is known only after the apply.
 func IsUnknown(value attr.Value) bool { return value != nil && value.IsUnknown() }
 
-// NodeSetting names the node of what each node has.
+// NodeSetting is the node attribute of per-node objects.
 var NodeSetting = settings.Setting{
 	Name: "node", Key: "node", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
 	Form: settings.Text{Validators: []validator.String{validators.NodeName()}}, Doc: "The node.",
 }
 
-// Normalized is a text that is sent, and compared, in one of its spellings.
+// Normalized is a text that is normalized before it is sent or compared.
 type Normalized struct {
 	settings.Text
 	Normalize func(string) string
 }
 
-// Print writes PVE's text.
+// Print formats a value as PVE's text.
 func (f Normalized) Print(value attr.Value) string { return f.Normalize(f.Text.Print(value)) }
 
-// Same reports whether two values mean one thing.
+// Same reports whether two values are equivalent.
 func (f Normalized) Same(a, b attr.Value) bool { return f.Print(a) == f.Print(b) }
 
-// Checked is a text setting with one more format.
+// Checked returns a text setting with one more format.
 func Checked(s settings.Setting, format settings.Format) settings.Setting {
 	form, _ := s.Form.(settings.Text)
 	form.Formats = slices.Concat(form.Formats, []settings.Format{format})
@@ -69,31 +70,31 @@ func Checked(s settings.Setting, format settings.Format) settings.Setting {
 	return s
 }
 
-// SetOf is a set of texts of one format.
+// SetOf returns the form for a set of texts of one format.
 func SetOf(spelling settings.ListSpelling, format settings.Format) settings.TextSet {
 	return settings.TextSet{Spelling: spelling.As(settings.OneLine, format)}
 }
 
-// Text is a setting that is one text.
+// Text returns an optional text setting.
 func Text(name, key, doc string) settings.Setting {
 	return settings.Setting{Name: name, Key: key, Place: settings.Whole{}, Form: settings.Text{Stored: SectionText, Validators: []validator.String{stringvalidator.LengthAtLeast(1)}}, Doc: doc}
 }
 
-// Required is a required text setting.
+// Required returns a required text setting.
 func Required(name, key, doc string) settings.Setting {
 	s := Text(name, key, doc)
 	s.Source, s.Form = settings.Required, settings.Text{Stored: SectionText, Validators: []validator.String{NotBlank}}
 	return s
 }
 
-// Fixed is one that PVE never changes.
+// Fixed returns a required text setting that PVE cannot change after creation.
 func Fixed(name, key, doc string) settings.Setting {
 	s := Required(name, key, doc)
 	s.Fixed = true
 	return s
 }
 
-// Secret is a write-only text, with the version that has it sent again.
+// Secret returns a write-only text setting, and the version setting that triggers sending it again.
 func Secret(name, key, doc string) []settings.Setting {
 	return []settings.Setting{
 		{Name: name + "_wo", Key: key, Source: settings.Secret, Form: settings.Text{}, Doc: doc + ". Write-only: it is not stored in the state or the plan."},

@@ -10,22 +10,22 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
-// AppliedName is the attribute that holds what was applied from the configuration.
-// It is no private state: of an update whose provider is killed Terraform keeps the
-// state, and forgets the private one.
+// AppliedName is the attribute that records which settings were applied from the configuration. It
+// is not in private state, because Terraform keeps the state but drops private state if the
+// provider is killed during an update.
 const AppliedName = "applied"
 
-// volumeMark tells the slots of a guest's own volumes from paths.
+// volumeMark distinguishes the slots of a guest's own volumes from paths.
 const volumeMark = "volume:"
 
-// Applied are the paths of settings and slots that were applied from the
-// configuration: only that is deleted when it is no longer configured.
+// Applied is the set of setting and slot paths that were applied from the configuration. Only these
+// are deleted when they are no longer configured.
 type Applied map[string]bool
 
 // Has reports whether the path was applied.
 func (a Applied) Has(at path.Path) bool { return a[at.String()] }
 
-// AppliedIn reads what was applied from a state, and the slots of the volumes that go
+// AppliedIn reads from a state the applied paths, and the slots of the volumes that are destroyed
 // with the guest.
 func AppliedIn(state Document) (applied Applied, volumes []string) {
 	applied = Applied{}
@@ -39,7 +39,7 @@ func AppliedIn(state Document) (applied Applied, volumes []string) {
 	return applied, volumes
 }
 
-// Value is the attribute's.
+// Value encodes the paths and volume slots as the attribute's value.
 func (a Applied) Value(volumes []string) attr.Value {
 	all := slices.Sorted(maps.Keys(a))
 	for _, slot := range slices.Sorted(slices.Values(volumes)) {
@@ -48,7 +48,7 @@ func (a Applied) Value(volumes []string) attr.Value {
 	return types.StringValue(strings.Join(all, " "))
 }
 
-// Given are the paths that a configuration names.
+// Given returns the paths that are set in a configuration.
 func (g *Group) Given(config Document) Applied {
 	given := Applied{}
 	g.Walk(path.Empty(), config.Object(), func(at path.Path) { given[at.String()] = true })

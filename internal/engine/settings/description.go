@@ -7,11 +7,12 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
-// NoDefault is the [Setting.Default] of a row whose Absent is no default that users should read.
+// NoDefault is the [Setting.Default] of a row whose Absent value should not be documented as a
+// default.
 const NoDefault = "-"
 
-// Description is the setting's documentation with its default. A Doc that speaks of a default
-// itself gets no second sentence.
+// Description returns the setting's documentation with its default appended, unless Doc already
+// mentions a default.
 func (s *Setting) Description() string {
 	value := s.Default
 	if value == "" && IsKnown(s.Absent) {
@@ -23,7 +24,7 @@ func (s *Setting) Description() string {
 	return s.Doc + " Defaults to " + value + "."
 }
 
-// literal is a value in Markdown; "" for an empty one.
+// literal formats a value as Markdown code, or returns "" for an empty one.
 func literal(value attr.Value) string {
 	text := value.String()
 	switch v := value.(type) {

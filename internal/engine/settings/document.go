@@ -1,5 +1,5 @@
-// Package settings is the table that drives a guest's resource: each setting says
-// once where PVE keeps it and how, and schema, plan, refresh and update follow.
+// Package settings implements the tables that drive the resources. Each setting declares once where
+// and how PVE stores it; schema, plan, refresh and update follow from that.
 package settings
 
 import (
@@ -44,8 +44,8 @@ func Load[T tfsdk.Config | tfsdk.Plan | tfsdk.State](ctx context.Context, from T
 	return d
 }
 
-// load converts one value. The framework's way to an object that is null goes through
-// all of its type, and most are null.
+// load converts one value. It shortcuts null objects, which are the majority, because the framework
+// walks the whole type to convert one.
 func load(ctx context.Context, typ attr.Type, raw tftypes.Value) (attr.Value, error) {
 	if object, is := typ.(types.ObjectType); is && raw.IsNull() {
 		return types.ObjectNull(object.AttrTypes), nil
@@ -53,10 +53,10 @@ func load(ctx context.Context, typ attr.Type, raw tftypes.Value) (attr.Value, er
 	return typ.ValueFromTerraform(ctx, raw)
 }
 
-// Nulls are nulls of all attributes' types.
+// Nulls returns a null value for every attribute.
 func (d Document) Nulls() map[string]attr.Value { return d.all(nil) }
 
-// Unknowns are unknown values of all attributes' types.
+// Unknowns returns an unknown value for every attribute.
 func (d Document) Unknowns() map[string]attr.Value { return d.all(tftypes.UnknownValue) }
 
 func (d Document) all(raw any) map[string]attr.Value {
@@ -67,8 +67,7 @@ func (d Document) all(raw any) map[string]attr.Value {
 	return values
 }
 
-// valueOf converts a value that every type has. The types of this provider
-// never fail at it.
+// valueOf converts null or unknown to a value of typ. That never fails for this provider's types.
 func valueOf(typ attr.Type, raw any) attr.Value {
 	ctx := context.Background()
 	value, err := typ.ValueFromTerraform(ctx, tftypes.NewValue(typ.TerraformType(ctx), raw))
@@ -78,7 +77,7 @@ func valueOf(typ attr.Type, raw any) attr.Value {
 	return value
 }
 
-// Save writes it to a response's plan or state, which knows its type.
+// Save writes the document to a response's plan or state, which supplies the type.
 func (d Document) Save(ctx context.Context, to *tftypes.Value, diags *diag.Diagnostics) {
 	typ := to.Type().(tftypes.Object)
 	raw := make(map[string]tftypes.Value, len(d.Values))
@@ -100,10 +99,10 @@ func (d Document) Save(ctx context.Context, to *tftypes.Value, diags *diag.Diagn
 	*to = tftypes.NewValue(typ, raw)
 }
 
-// Exists reports whether there is a resource at all.
+// Exists reports whether the resource exists.
 func (d Document) Exists() bool { return d.Values != nil }
 
-// Object is the document as an object, for the table's functions.
+// Object returns the document as an object, for the table's functions.
 func (d Document) Object() attr.Value {
 	if !d.Exists() {
 		return types.ObjectNull(d.Types)
@@ -111,52 +110,52 @@ func (d Document) Object() attr.Value {
 	return types.ObjectValueMust(d.Types, d.Values)
 }
 
-// Clone is a document whose values can be changed.
+// Clone returns a copy whose values can be changed independently.
 func (d Document) Clone() Document {
 	d.Values = maps.Clone(d.Values)
 	return d
 }
 
-// Equal reports whether both documents hold the same values.
+// Equal reports whether both documents have the same values.
 func (d Document) Equal(other Document) bool {
 	return maps.EqualFunc(d.Values, other.Values, func(a, b attr.Value) bool { return a.Equal(b) })
 }
 
-// Put takes over an object's attributes.
+// Put copies an object's attributes into the document.
 func (d Document) Put(value attr.Value) { maps.Copy(d.Values, Fields(value)) }
 
-// Text is a string attribute's text; "" when it is null or unknown.
+// Text returns a string attribute, or "" if it is null or unknown.
 func (d Document) Text(name string) string { return TextOf(d.Values[name]) }
 
-// Integer is a number attribute's value; 0 when it is null or unknown.
+// Integer returns a number attribute, or 0 if it is null or unknown.
 func (d Document) Integer(name string) int {
 	number, _ := d.Values[name].(types.Int64)
 	return int(number.ValueInt64())
 }
 
-// Provisioned reports whether the guest was finished.
+// Provisioned reports whether the guest is fully provisioned.
 func (d Document) Provisioned() bool { return IsTrue(d.Values["provisioned"]) }
 
-// List are the texts of a set or list attribute.
+// List returns the strings of a set or list attribute.
 func (d Document) List(name string) []string { return ItemsOf(d.Values[name]) }
 
-// Timeouts is the attribute of that name.
+// Timeouts returns the timeouts attribute.
 func (d Document) Timeouts() timeouts.Value {
 	value, _ := d.Values["timeouts"].(timeouts.Value)
 	return value
 }
 
-// SetUnknown makes attributes known after apply.
+// SetUnknown marks attributes as unknown.
 func (d Document) SetUnknown(names ...string) {
 	for _, name := range names {
 		d.Values[name] = valueOf(d.Types[name], tftypes.UnknownValue)
 	}
 }
 
-// SetNullAt makes an attribute null.
+// SetNullAt sets an attribute to null.
 func (d Document) SetNullAt(name string) { d.Values[name] = valueOf(d.Types[name], nil) }
 
-// SetNull makes null what is still to be known: a state knows all its values.
+// SetNull sets every unknown attribute to null, because a state cannot contain unknown values.
 func (d Document) SetNull() {
 	for name, value := range d.Values {
 		if value.IsUnknown() {
@@ -165,19 +164,19 @@ func (d Document) SetNull() {
 	}
 }
 
-// At is the path of a top attribute.
+// At returns the path of a top-level attribute.
 func At(name string) path.Path { return path.Root(name) }
 
-// IsTrue reports whether a value is a known true.
+// IsTrue reports whether a value is known and true.
 func IsTrue(value attr.Value) bool {
 	flag, ok := value.(interface{ ValueBool() bool })
 	return ok && flag.ValueBool()
 }
 
-// IsFalse reports whether a value is a known false.
+// IsFalse reports whether a value is known and false.
 func IsFalse(value attr.Value) bool { return IsKnown(value) && !IsTrue(value) }
 
-// IsSame reports whether two values are the same, null and absent ones alike.
+// IsSame reports whether two values are equal, treating nil as null.
 func IsSame(a, b attr.Value) bool {
 	if IsNull(a) || IsNull(b) {
 		return IsNull(a) == IsNull(b)

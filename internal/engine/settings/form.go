@@ -15,45 +15,46 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// mode is who may give an attribute its value.
+// mode contains the schema flags of an attribute.
 type mode struct{ required, optional, computed, secret bool }
 
-// Form is the type of a setting, and how PVE spells its values.
+// Form is the type of a setting, and the syntax of its values in PVE.
 type Form interface {
 	Attribute(doc string, m mode) schema.Attribute
 	Typ() attr.Type
 	Null() attr.Value
 	Unknown() attr.Value
-	// Parse reads PVE's text. A text that cannot be read is an error.
+	// Parse parses PVE's text, and returns an error if it is invalid.
 	Parse(text string) (attr.Value, error)
-	// Print writes a known value as PVE's text; "" means that nothing is to be
-	// set, so that PVE's configuration says nothing.
+	// Print formats a known value as PVE's text. "" means that the setting is left unset in PVE's
+	// configuration.
 	Print(value attr.Value) string
-	// Same reports whether two known values mean the same in PVE.
+	// Same reports whether two known values are equivalent in PVE.
 	Same(a, b attr.Value) bool
 }
 
-// Boolean is a flag, written 1 and 0 unless PVE uses words, or keeps the opposite.
+// Boolean is a flag. It is written as 1 or 0, unless On and Off are set because PVE uses words or
+// stores the opposite.
 type Boolean struct{ On, Off string }
 
-// Negated is a flag of which PVE keeps the opposite, such as "disable".
+// Negated is a flag that PVE stores inverted, such as "disable".
 var Negated = Boolean{On: "0", Off: "1"}
 
-// Attribute is the schema of a setting of the form.
+// Attribute returns the schema of a setting of this form.
 func (f Boolean) Attribute(doc string, m mode) schema.Attribute {
 	return schema.BoolAttribute{Required: m.required, Optional: m.optional, Computed: m.computed, MarkdownDescription: doc}
 }
 
-// Typ is the type of the form's values.
+// Typ returns the type of the form's values.
 func (Boolean) Typ() attr.Type { return types.BoolType }
 
-// Null is its absent value.
+// Null returns the null value.
 func (Boolean) Null() attr.Value { return types.BoolNull() }
 
-// Unknown is its value that is known after apply.
+// Unknown returns the unknown value.
 func (Boolean) Unknown() attr.Value { return types.BoolUnknown() }
 
-// Parse reads PVE's text.
+// Parse parses PVE's text.
 func (f Boolean) Parse(text string) (attr.Value, error) {
 	if text == f.On || text == f.Off {
 		return types.BoolValue(text == f.On), nil
@@ -67,7 +68,7 @@ func (f Boolean) Parse(text string) (attr.Value, error) {
 	return nil, fmt.Errorf("%q is not a boolean", text)
 }
 
-// Print writes PVE's text.
+// Print formats a value as PVE's text.
 func (f Boolean) Print(value attr.Value) string {
 	flag, ok := value.(types.Bool)
 	switch {
@@ -81,30 +82,30 @@ func (f Boolean) Print(value attr.Value) string {
 	return "0"
 }
 
-// Same reports whether two values mean one thing.
+// Same reports whether two values are equivalent.
 func (Boolean) Same(a, b attr.Value) bool { return a.Equal(b) }
 
-// Gib is a size in GiB. PVE writes sizes in the largest unit that holds them
-// whole (3584M), so that a template's may be a fraction.
+// Gib is a size in GiB. PVE writes sizes in the largest unit that gives a whole number (3584M), so
+// a template's size may be a fraction.
 type Gib struct{ Validators []validator.Float64 }
 
-// Attribute is the schema of a setting of the form.
+// Attribute returns the schema of a setting of this form.
 func (f Gib) Attribute(doc string, m mode) schema.Attribute {
 	return schema.Float64Attribute{
 		Required: m.required, Optional: m.optional, Computed: m.computed, MarkdownDescription: doc, Validators: f.Validators,
 	}
 }
 
-// Typ is the type of the form's values.
+// Typ returns the type of the form's values.
 func (Gib) Typ() attr.Type { return types.Float64Type }
 
-// Null is its absent value.
+// Null returns the null value.
 func (Gib) Null() attr.Value { return types.Float64Null() }
 
-// Unknown is its value that is known after apply.
+// Unknown returns the unknown value.
 func (Gib) Unknown() attr.Value { return types.Float64Unknown() }
 
-// Parse reads PVE's text.
+// Parse parses PVE's text.
 func (Gib) Parse(text string) (attr.Value, error) {
 	size, err := codec.ParseSize(text)
 	if err != nil {
@@ -113,16 +114,16 @@ func (Gib) Parse(text string) (attr.Value, error) {
 	return types.Float64Value(InGiB(size)), nil
 }
 
-// Print writes PVE's text.
+// Print formats a value as PVE's text.
 func (Gib) Print(value attr.Value) string { return BytesOf(value).String() }
 
-// Same reports whether two values mean one thing.
+// Same reports whether two values are equivalent.
 func (Gib) Same(a, b attr.Value) bool { return BytesOf(a) == BytesOf(b) }
 
-// InGiB is a size in GiB, with its fraction.
+// InGiB converts a size to GiB, including the fraction.
 func InGiB(size codec.Size) float64 { return float64(size) / (1 << 30) }
 
-// BytesOf is the size that a value in GiB means.
+// BytesOf converts a value in GiB to a size in bytes.
 func BytesOf(value attr.Value) codec.Size {
 	number, _ := value.(types.Float64)
 	return codec.Size(number.ValueFloat64() * (1 << 30))
@@ -132,26 +133,25 @@ func BytesOf(value attr.Value) codec.Size {
 type Text struct {
 	// Stored is how PVE stores it.
 	Stored Stored
-	// Formats are what PVE demands of it.
+	// Formats are PVE's requirements for it.
 	Formats []Format
-	// Fold brings a text into the form in which two are compared; nil when only
-	// the blanks around them make no difference.
+	// Fold normalizes a text for comparison. If it is nil, only surrounding whitespace is ignored.
 	Fold func(string) string
-	// Covers reports whether a text stands for another one, too; nil when none does.
+	// Covers reports whether a general text also stands for a more specific one. It may be nil.
 	Covers func(general, special string) bool
-	// Words are the only texts there are; nil when any is fine.
+	// Words lists the allowed values; nil allows any.
 	Words      []string
 	Validators []validator.String
 	// Sensitive texts are hidden in plans.
 	Sensitive bool
 }
 
-// Choice is one of some words.
+// Choice returns a Text that allows only the given words.
 func Choice(words ...string) Text {
 	return Text{Words: words, Validators: []validator.String{stringvalidator.OneOf(words...)}}
 }
 
-// Attribute is the schema of a setting of the form.
+// Attribute returns the schema of a setting of this form.
 func (f Text) Attribute(doc string, m mode) schema.Attribute {
 	return schema.StringAttribute{
 		Required: m.required, Optional: m.optional, Computed: m.computed, WriteOnly: m.secret, Sensitive: f.Sensitive,
@@ -159,21 +159,21 @@ func (f Text) Attribute(doc string, m mode) schema.Attribute {
 	}
 }
 
-// Typ is the type of the form's values.
+// Typ returns the type of the form's values.
 func (Text) Typ() attr.Type { return types.StringType }
 
-// Null is its absent value.
+// Null returns the null value.
 func (Text) Null() attr.Value { return types.StringNull() }
 
-// Unknown is its value that is known after apply.
+// Unknown returns the unknown value.
 func (Text) Unknown() attr.Value { return types.StringUnknown() }
 
-// Parse reads PVE's text.
+// Parse parses PVE's text.
 func (f Text) Parse(text string) (attr.Value, error) {
 	return types.StringValue(f.Stored.Decode(text)), nil
 }
 
-// Print writes PVE's text. What is nothing but blanks PVE keeps as nothing.
+// Print formats a value as PVE's text. PVE treats a whitespace-only text as unset.
 func (f Text) Print(value attr.Value) string {
 	text := TextOf(value)
 	if strings.TrimSpace(text) == "" {
@@ -182,13 +182,13 @@ func (f Text) Print(value attr.Value) string {
 	return f.Stored.Encode(text)
 }
 
-// Same reports whether two values mean one thing.
+// Same reports whether two values are equivalent.
 func (f Text) Same(a, b attr.Value) bool {
 	one, other := f.folded(a), f.folded(b)
 	return one == other || f.Covers != nil && (f.Covers(one, other) || f.Covers(other, one))
 }
 
-// folded is the text as it is compared. PVE drops the blanks around a value.
+// folded returns the text normalized for comparison. PVE trims whitespace around a value.
 func (f Text) folded(value attr.Value) string {
 	text := f.Stored.comparable(TextOf(value))
 	if f.Fold != nil {
@@ -197,7 +197,7 @@ func (f Text) folded(value attr.Value) string {
 	return strings.TrimSpace(text)
 }
 
-// TextOf is a string value's text, "" for none.
+// TextOf returns a string value's text, or "" if it has none.
 func TextOf(value attr.Value) string {
 	text, _ := value.(types.String)
 	return text.ValueString()
@@ -212,30 +212,29 @@ type TextList struct {
 // TextSet is a set of strings.
 type TextSet struct {
 	Spelling ListSpelling
-	// Words are the only items there are; nil when any is fine.
+	// Words lists the allowed items; nil allows any.
 	Words      []string
 	Validators []validator.Set
 }
 
-// TextSetOf is a set of these texts.
+// TextSetOf returns a set value with the given items.
 func TextSetOf(items ...string) attr.Value {
 	return types.SetValueMust(types.StringType, Texts(items))
 }
 
-// ListSpelling is how PVE writes several texts as one.
+// ListSpelling describes how PVE encodes a list in one string.
 type ListSpelling struct {
 	Split func(text string) ([]string, error)
 	Join  func(items []string) string
-	// Fold brings an item into the form in which two are compared; nil when
-	// they are compared as they are.
+	// Fold normalizes an item for comparison. If it is nil, items are compared as they are.
 	Fold func(item string) string
 	// Stored is how PVE stores each item.
 	Stored Stored
-	// Formats are what PVE demands of each item.
+	// Formats are PVE's requirements for each item.
 	Formats []Format
 }
 
-// Attribute is the schema of a setting of the form.
+// Attribute returns the schema of a setting of this form.
 func (f TextList) Attribute(doc string, m mode) schema.Attribute {
 	return schema.ListAttribute{
 		Required: m.required, Optional: m.optional, Computed: m.computed, MarkdownDescription: doc,
@@ -243,16 +242,16 @@ func (f TextList) Attribute(doc string, m mode) schema.Attribute {
 	}
 }
 
-// Typ is the type of the form's values.
+// Typ returns the type of the form's values.
 func (TextList) Typ() attr.Type { return types.ListType{ElemType: types.StringType} }
 
-// Null is its absent value.
+// Null returns the null value.
 func (TextList) Null() attr.Value { return types.ListNull(types.StringType) }
 
-// Unknown is its value that is known after apply.
+// Unknown returns the unknown value.
 func (TextList) Unknown() attr.Value { return types.ListUnknown(types.StringType) }
 
-// Parse reads PVE's text.
+// Parse parses PVE's text.
 func (f TextList) Parse(text string) (attr.Value, error) {
 	items, err := f.Spelling.Split(f.Spelling.Stored.Decode(text))
 	if err != nil {
@@ -261,15 +260,15 @@ func (f TextList) Parse(text string) (attr.Value, error) {
 	return types.ListValueMust(types.StringType, Texts(items)), nil
 }
 
-// Print writes PVE's text.
+// Print formats a value as PVE's text.
 func (f TextList) Print(value attr.Value) string { return f.Spelling.print(value) }
 
-// Same reports whether two values mean one thing.
+// Same reports whether two values are equivalent.
 func (f TextList) Same(a, b attr.Value) bool {
 	return slices.Equal(f.Spelling.folded(a), f.Spelling.folded(b))
 }
 
-// Attribute is the schema of a setting of the form.
+// Attribute returns the schema of a setting of this form.
 func (f TextSet) Attribute(doc string, m mode) schema.Attribute {
 	if f.Words != nil {
 		f.Validators = append(f.Validators, setvalidator.ValueStringsAre(stringvalidator.OneOf(f.Words...)))
@@ -280,16 +279,16 @@ func (f TextSet) Attribute(doc string, m mode) schema.Attribute {
 	}
 }
 
-// Typ is the type of the form's values.
+// Typ returns the type of the form's values.
 func (TextSet) Typ() attr.Type { return types.SetType{ElemType: types.StringType} }
 
-// Null is its absent value.
+// Null returns the null value.
 func (TextSet) Null() attr.Value { return types.SetNull(types.StringType) }
 
-// Unknown is its value that is known after apply.
+// Unknown returns the unknown value.
 func (TextSet) Unknown() attr.Value { return types.SetUnknown(types.StringType) }
 
-// Parse reads PVE's text.
+// Parse parses PVE's text.
 func (f TextSet) Parse(text string) (attr.Value, error) {
 	items, err := f.Spelling.Split(f.Spelling.Stored.Decode(text))
 	if err != nil {
@@ -298,10 +297,10 @@ func (f TextSet) Parse(text string) (attr.Value, error) {
 	return types.SetValueMust(types.StringType, Texts(items)), nil
 }
 
-// Print writes PVE's text.
+// Print formats a value as PVE's text.
 func (f TextSet) Print(value attr.Value) string { return f.Spelling.print(value) }
 
-// Same reports whether two values mean one thing.
+// Same reports whether two values are equivalent.
 func (f TextSet) Same(a, b attr.Value) bool {
 	left, right := f.Spelling.folded(a), f.Spelling.folded(b)
 	slices.Sort(left)
@@ -309,8 +308,8 @@ func (f TextSet) Same(a, b attr.Value) bool {
 	return slices.Equal(slices.Compact(left), slices.Compact(right))
 }
 
-// Items are the texts of a value as PVE gives them back: a text that holds several
-// items is several, and an empty one is none.
+// Items returns a value's items as PVE would return them: an element that contains several items is
+// split, and an empty one is dropped.
 func (s ListSpelling) Items(value attr.Value) []string {
 	items, err := s.Split(s.Join(ItemsOf(value)))
 	if err != nil {
@@ -319,7 +318,7 @@ func (s ListSpelling) Items(value attr.Value) []string {
 	return items
 }
 
-// As returns the spelling for items that PVE stores in that way, and of which it demands these formats.
+// As returns a copy of s with the given storage encoding and formats for its items.
 func (s ListSpelling) As(stored Stored, formats ...Format) ListSpelling {
 	s.Stored, s.Formats = stored, formats
 	return s
@@ -337,7 +336,7 @@ func (s ListSpelling) folded(value attr.Value) []string {
 	return items
 }
 
-// ItemsOf are the texts of a list or a set, sorted for a set.
+// ItemsOf returns the strings of a list or set. Those of a set are sorted.
 func ItemsOf(value attr.Value) []string {
 	var items []string
 	switch collection := value.(type) {
@@ -354,7 +353,7 @@ func ItemsOf(value attr.Value) []string {
 	return items
 }
 
-// Texts are strings as values.
+// Texts converts strings to values.
 func Texts(items []string) []attr.Value {
 	values := make([]attr.Value, 0, len(items))
 	for _, item := range items {

@@ -10,16 +10,16 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
-// Items is a set of objects, each of which PVE writes as a property string in a line of its
-// own: the devices of a mapping.
+// Items is a set of objects, such as the devices of a mapping. PVE writes each as a property string
+// on its own line.
 type Items struct {
-	// Of are the settings of one, each with the property that it is.
+	// Of contains the settings of one item, each mapped to a property.
 	Of *Group
 	// Validators check the set.
 	Validators []validator.Set
 }
 
-// Attribute is the schema of a setting of the form.
+// Attribute returns the schema of a setting of this form.
 func (f Items) Attribute(doc string, m mode) schema.Attribute {
 	attributes := map[string]schema.Attribute{}
 	for i := range f.Of.Settings {
@@ -32,16 +32,16 @@ func (f Items) Attribute(doc string, m mode) schema.Attribute {
 	}
 }
 
-// Typ is the type of the form's values.
+// Typ returns the type of the form's values.
 func (f Items) Typ() attr.Type { return types.SetType{ElemType: f.Of.ObjectType()} }
 
-// Null is its absent value.
+// Null returns the null value.
 func (f Items) Null() attr.Value { return types.SetNull(f.Of.ObjectType()) }
 
-// Unknown is its value that is known after apply.
+// Unknown returns the unknown value.
 func (f Items) Unknown() attr.Value { return types.SetUnknown(f.Of.ObjectType()) }
 
-// Parse reads PVE's text.
+// Parse parses PVE's text.
 func (f Items) Parse(text string) (attr.Value, error) {
 	var items []attr.Value
 	for line := range strings.Lines(text) {
@@ -54,7 +54,7 @@ func (f Items) Parse(text string) (attr.Value, error) {
 	return types.SetValueMust(f.Of.ObjectType(), items), nil
 }
 
-// Print writes PVE's text, sorted.
+// Print formats a value as PVE's text, sorted.
 func (f Items) Print(value attr.Value) string {
 	set, _ := value.(types.Set)
 	var lines []string
@@ -62,7 +62,7 @@ func (f Items) Print(value attr.Value) string {
 		line, fields := "", Fields(item)
 		for i := range f.Of.Settings {
 			if s := &f.Of.Settings[i]; IsKnown(fields[s.Name]) {
-				line, _ = s.Place.Put(line, s.Form.Print(fields[s.Name])) // Of what it has written itself it can read all.
+				line, _ = s.Place.Put(line, s.Form.Print(fields[s.Name])) // Put cannot fail to parse its own output.
 			}
 		}
 		lines = append(lines, line)
@@ -71,5 +71,5 @@ func (f Items) Print(value attr.Value) string {
 	return strings.Join(lines, "\n")
 }
 
-// Same reports whether two values mean one thing.
+// Same reports whether two values are equivalent.
 func (f Items) Same(a, b attr.Value) bool { return f.Print(a) == f.Print(b) }

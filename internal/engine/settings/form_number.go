@@ -12,15 +12,14 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
-// Integer is a whole number, not below least and, unless that is 0, not above
-// most. Instead is what to write in place of a number below 1, where some write
-// one for none.
+// Integer is an integer from Least to Most; a Most of 0 means no maximum. Instead is the advice for
+// users who write a number below 1 to mean "none".
 type Integer struct {
 	Least, Most int64
 	Instead     string
 }
 
-// Attribute is the schema of a setting of the form.
+// Attribute returns the schema of a setting of this form.
 func (f Integer) Attribute(doc string, m mode) schema.Attribute {
 	var bounds validator.Int64 = int64validator.AtLeast(f.Least)
 	if f.Most != 0 {
@@ -35,16 +34,16 @@ func (f Integer) Attribute(doc string, m mode) schema.Attribute {
 	}
 }
 
-// Typ is the type of the form's values.
+// Typ returns the type of the form's values.
 func (Integer) Typ() attr.Type { return types.Int64Type }
 
-// Null is its absent value.
+// Null returns the null value.
 func (Integer) Null() attr.Value { return types.Int64Null() }
 
-// Unknown is its value that is known after apply.
+// Unknown returns the unknown value.
 func (Integer) Unknown() attr.Value { return types.Int64Unknown() }
 
-// Parse reads PVE's text.
+// Parse parses PVE's text.
 func (Integer) Parse(text string) (attr.Value, error) {
 	number, err := strconv.ParseInt(text, 10, 64)
 	if err != nil {
@@ -53,20 +52,19 @@ func (Integer) Parse(text string) (attr.Value, error) {
 	return types.Int64Value(number), nil
 }
 
-// Print writes PVE's text.
+// Print formats a value as PVE's text.
 func (Integer) Print(value attr.Value) string {
 	number, _ := value.(types.Int64)
 	return strconv.FormatInt(number.ValueInt64(), 10)
 }
 
-// Same reports whether two values mean one thing.
+// Same reports whether two values are equivalent.
 func (Integer) Same(a, b attr.Value) bool { return a.Equal(b) }
 
-// Number is a number with a fraction, not below least and, unless that is 0,
-// not above most.
+// Number is a floating-point number from Least to Most; a Most of 0 means no maximum.
 type Number struct{ Least, Most float64 }
 
-// Attribute is the schema of a setting of the form.
+// Attribute returns the schema of a setting of this form.
 func (f Number) Attribute(doc string, m mode) schema.Attribute {
 	var bounds validator.Float64 = float64validator.AtLeast(f.Least)
 	if f.Most != 0 {
@@ -78,16 +76,16 @@ func (f Number) Attribute(doc string, m mode) schema.Attribute {
 	}
 }
 
-// Typ is the type of the form's values.
+// Typ returns the type of the form's values.
 func (Number) Typ() attr.Type { return types.Float64Type }
 
-// Null is its absent value.
+// Null returns the null value.
 func (Number) Null() attr.Value { return types.Float64Null() }
 
-// Unknown is its value that is known after apply.
+// Unknown returns the unknown value.
 func (Number) Unknown() attr.Value { return types.Float64Unknown() }
 
-// Parse reads PVE's text.
+// Parse parses PVE's text.
 func (Number) Parse(text string) (attr.Value, error) {
 	number, err := strconv.ParseFloat(text, 64)
 	if err != nil {
@@ -96,14 +94,14 @@ func (Number) Parse(text string) (attr.Value, error) {
 	return types.Float64Value(number), nil
 }
 
-// Print writes PVE's text.
+// Print formats a value as PVE's text.
 func (Number) Print(value attr.Value) string {
 	number, _ := value.(types.Float64)
 	return strconv.FormatFloat(number.ValueFloat64(), 'f', -1, 64)
 }
 
-// Same compares what both mean: a configuration's 0.1 has more digits than one
-// that was read from PVE.
+// Same compares the values as float64, because a configured 0.1 has more digits than one read from
+// PVE.
 func (Number) Same(a, b attr.Value) bool {
 	left, _ := a.(types.Float64)
 	right, _ := b.(types.Float64)

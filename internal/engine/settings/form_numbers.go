@@ -16,10 +16,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// Integers is a set of whole numbers, which PVE writes with commas, such as ids of guests.
+// Integers is a set of integers, such as VMIDs, which PVE separates with commas.
 type Integers struct{ Validators []validator.Set }
 
-// Attribute is the schema of a setting of the form.
+// Attribute returns the schema of a setting of this form.
 func (f Integers) Attribute(doc string, m mode) schema.Attribute {
 	return schema.SetAttribute{
 		Required: m.required, Optional: m.optional, Computed: m.computed, MarkdownDescription: doc,
@@ -27,16 +27,16 @@ func (f Integers) Attribute(doc string, m mode) schema.Attribute {
 	}
 }
 
-// Typ is the type of the form's values.
+// Typ returns the type of the form's values.
 func (Integers) Typ() attr.Type { return types.SetType{ElemType: types.Int64Type} }
 
-// Null is its absent value.
+// Null returns the null value.
 func (Integers) Null() attr.Value { return types.SetNull(types.Int64Type) }
 
-// Unknown is its value that is known after apply.
+// Unknown returns the unknown value.
 func (Integers) Unknown() attr.Value { return types.SetUnknown(types.Int64Type) }
 
-// Parse reads PVE's text.
+// Parse parses PVE's text.
 func (Integers) Parse(text string) (attr.Value, error) {
 	var numbers []int64
 	for _, item := range codec.SplitList(text) {
@@ -54,7 +54,7 @@ func (Integers) Parse(text string) (attr.Value, error) {
 	return types.SetValueMust(types.Int64Type, values), nil
 }
 
-// Print writes PVE's text, sorted.
+// Print formats a value as PVE's text, sorted.
 func (Integers) Print(value attr.Value) string {
 	set, _ := value.(types.Set)
 	numbers := set.Elements()
@@ -66,7 +66,7 @@ func (Integers) Print(value attr.Value) string {
 	return strings.Join(texts, ",")
 }
 
-// Same reports whether two values mean one thing.
+// Same reports whether two values are equivalent.
 func (f Integers) Same(a, b attr.Value) bool { return f.Print(a) == f.Print(b) }
 
 func integerOf(value attr.Value) int64 {
@@ -74,11 +74,10 @@ func integerOf(value attr.Value) int64 {
 	return number.ValueInt64()
 }
 
-// Priorities is a map of whole numbers by name, which PVE writes as "pve1:2,pve2". It does
-// not write 0.
+// Priorities maps names to integers. PVE writes it as "pve1:2,pve2", omitting a priority of 0.
 type Priorities struct{ Validators []validator.Map }
 
-// Attribute is the schema of a setting of the form.
+// Attribute returns the schema of a setting of this form.
 func (f Priorities) Attribute(doc string, m mode) schema.Attribute {
 	return schema.MapAttribute{
 		Required: m.required, Optional: m.optional, Computed: m.computed, MarkdownDescription: doc,
@@ -86,30 +85,30 @@ func (f Priorities) Attribute(doc string, m mode) schema.Attribute {
 	}
 }
 
-// Typ is the type of the form's values.
+// Typ returns the type of the form's values.
 func (Priorities) Typ() attr.Type { return types.MapType{ElemType: types.Int64Type} }
 
-// Null is its absent value.
+// Null returns the null value.
 func (Priorities) Null() attr.Value { return types.MapNull(types.Int64Type) }
 
-// Unknown is its value that is known after apply.
+// Unknown returns the unknown value.
 func (Priorities) Unknown() attr.Value { return types.MapUnknown(types.Int64Type) }
 
-// Parse reads PVE's text.
+// Parse parses PVE's text.
 func (Priorities) Parse(text string) (attr.Value, error) {
 	priorities := map[string]attr.Value{}
 	for item := range strings.SplitSeq(text, ",") {
 		name, priority, given := strings.Cut(item, ":")
 		number, err := strconv.ParseInt(priority, 10, 64)
 		if given && err != nil {
-			return nil, fmt.Errorf("%q has no integer", item)
+			return nil, fmt.Errorf("the priority in %q is not an integer", item)
 		}
 		priorities[name] = types.Int64Value(number)
 	}
 	return types.MapValueMust(types.Int64Type, priorities), nil
 }
 
-// Print writes PVE's text, sorted.
+// Print formats a value as PVE's text, sorted.
 func (Priorities) Print(value attr.Value) string {
 	entries := Entries(value)
 	items := slices.Sorted(maps.Keys(entries))
@@ -121,5 +120,5 @@ func (Priorities) Print(value attr.Value) string {
 	return strings.Join(items, ",")
 }
 
-// Same reports whether two values mean one thing.
+// Same reports whether two values are equivalent.
 func (f Priorities) Same(a, b attr.Value) bool { return f.Print(a) == f.Print(b) }

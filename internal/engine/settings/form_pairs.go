@@ -15,11 +15,11 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// Pairs is a map of texts that PVE stores in one line for each key: "name=KEY,value=BASE64".
-// Of secret pairs it returns the names alone.
+// Pairs is a map of strings that PVE stores as one line per key: "name=KEY,value=BASE64". For
+// secrets, PVE returns only the names.
 type Pairs struct{ Validators []validator.Map }
 
-// Attribute is the schema of a setting of the form.
+// Attribute returns the schema of a setting of this form.
 func (f Pairs) Attribute(doc string, m mode) schema.Attribute {
 	return schema.MapAttribute{
 		Required: m.required, Optional: m.optional, Computed: m.computed, WriteOnly: m.secret, Sensitive: m.secret,
@@ -27,22 +27,22 @@ func (f Pairs) Attribute(doc string, m mode) schema.Attribute {
 	}
 }
 
-// Typ is the type of the form's values.
+// Typ returns the type of the form's values.
 func (Pairs) Typ() attr.Type { return types.MapType{ElemType: types.StringType} }
 
-// Null is its absent value.
+// Null returns the null value.
 func (Pairs) Null() attr.Value { return types.MapNull(types.StringType) }
 
-// Unknown is its value that is known after apply.
+// Unknown returns the unknown value.
 func (Pairs) Unknown() attr.Value { return types.MapUnknown(types.StringType) }
 
-// Parse reads PVE's text. A value that is not base64 is read as empty, and so differs.
+// Parse parses PVE's text. A value that is not base64 is read as empty, and so shows as a diff.
 func (Pairs) Parse(text string) (attr.Value, error) {
 	pairs := map[string]attr.Value{}
 	for line := range strings.Lines(text) {
 		props, err := codec.ParseProps(strings.TrimSpace(line))
 		if err != nil {
-			return nil, fmt.Errorf("read a name with its value: %w", err)
+			return nil, fmt.Errorf("parse a name and value pair: %w", err)
 		}
 		name, _ := props.Get("name")
 		encoded, _ := props.Get("value")
@@ -52,7 +52,7 @@ func (Pairs) Parse(text string) (attr.Value, error) {
 	return types.MapValueMust(types.StringType, pairs), nil
 }
 
-// Print writes PVE's text, sorted. Pairs with a null or an empty value are left out.
+// Print formats a value as PVE's text, sorted. Pairs with a null or empty value are omitted.
 func (Pairs) Print(value attr.Value) string {
 	pairs := Entries(value)
 	var lines []string
@@ -64,7 +64,7 @@ func (Pairs) Print(value attr.Value) string {
 	return strings.Join(lines, "\n")
 }
 
-// Same reports whether two values mean one thing.
+// Same reports whether two values are equivalent.
 func (f Pairs) Same(a, b attr.Value) bool {
 	return !hasUnknown(a) && !hasUnknown(b) && f.Print(a) == f.Print(b)
 }

@@ -7,18 +7,18 @@ import (
 	"unicode/utf8"
 )
 
-// Format is a rule of PVE for a text as it is sent. It returns what is wrong as the end of a
-// sentence about the attribute, or "". Unlike a validator it is not applied to a blank text,
-// which sets nothing, nor to one that the state has already.
+// Format checks one of PVE's rules for a text as it is sent. It returns the problem as the end of a
+// sentence about the attribute, or "". Unlike a validator, it is not applied to a blank text, which
+// sets nothing, or to one that is already in the state.
 type Format func(sent string) (problem string)
 
-// Matching accepts texts that match a pattern as a whole; want describes them.
+// Matching accepts texts that match the whole pattern; want describes them.
 func Matching(pattern, want string) Format {
 	whole := regexp.MustCompile(`^(?:` + pattern + `)$`)
 	return Accepting(whole.MatchString, want)
 }
 
-// Accepting accepts the texts that a function does; want describes them.
+// Accepting accepts the texts for which accepts returns true; want describes them.
 func Accepting(accepts func(string) bool, want string) Format {
 	return func(sent string) string {
 		if accepts(sent) {
@@ -38,14 +38,14 @@ func AtMost(characters int) Format {
 	}
 }
 
-// NoControl accepts texts without control characters, tabs included.
+// NoControl rejects control characters, including tabs.
 var NoControl = Matching(`\P{Cc}*`, "free of tabs and other control characters")
 
-// calendarPart is the days of the week, a date, a time, or a word that stands for all three.
+// calendarPart matches days of the week, a date, a time, or a keyword that stands for all three.
 var calendarPart = regexp.MustCompile(`^(?i:((mon|tue|wed|thu|fri|sat|sun)[a-z]*(\.\.|,|-)?)+[\d*/:,.~-]*|[\d*/:,.~-]+|utc|` +
 	`minutely|hourly|daily|weekly|monthly|yearly|annually|quarterly|semi-?annually)$`)
 
-// CalendarEvent accepts what is spelled like the schedule of a job.
+// CalendarEvent accepts texts that look like a job schedule.
 var CalendarEvent = Accepting(func(text string) bool {
 	for part := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ' ' }) {
 		if !calendarPart.MatchString(part) {
@@ -55,5 +55,5 @@ var CalendarEvent = Accepting(func(text string) bool {
 	return true
 }, `a calendar event such as "02:30", "*/15" or "mon..fri 22:00"`)
 
-// TimeZone accepts what is spelled like a time zone. Which ones exist is up to the node.
+// TimeZone accepts texts that look like a time zone. The node decides which ones exist.
 var TimeZone = Matching(`[A-Z][\w+/-]+`, `a time zone such as "Europe/Berlin" or "UTC"`)

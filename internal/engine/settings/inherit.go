@@ -6,22 +6,22 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 )
 
-// Reporting plans the values that are in the state without being configured. It runs after the
-// [Planner], on a plan that changes something.
+// Reporting plans the values that appear in the state without being configured. It runs after the
+// [Planner], on a plan that has changes.
 type Reporting struct {
 	// Inherited reports every setting, not only those that are [Setting.Filled].
 	Inherited bool
-	// Relocated is set where volumes may get another storage or name.
+	// Relocated is set if volumes may get a different storage or name.
 	Relocated bool
 }
 
-// Object makes those values of a planned object known after apply; held is its state.
+// Object marks those values of a planned object as unknown; held is its prior state.
 func (r Reporting) Object(g *Group, config, planned, held attr.Value) attr.Value {
 	if !IsKnown(planned) {
 		return planned
 	}
 	given, fields, had := Fields(config), Fields(planned), Fields(held)
-	// opens reports whether a value is new, or is no longer configured.
+	// opens reports whether a value is new, or no longer configured.
 	opens := func(name string) bool { return IsNull(fields[name]) && (had == nil || !IsNull(had[name])) }
 	for i := range g.Settings {
 		switch s := &g.Settings[i]; {
@@ -55,8 +55,8 @@ func (r Reporting) group(g *Group, config, planned, held attr.Value) attr.Value 
 	return g.MapSlots(config, planned, func(slot string, device attr.Value) attr.Value { return r.Object(g, given[slot], device, had[slot]) })
 }
 
-// MapSlots changes each device of a planned map. The CLI accepts slots that a configured map does
-// not name only while the whole map stays as it is, so they are dropped once it changes.
+// MapSlots applies change to each device of a planned map. The CLI accepts slots that a configured
+// map does not name only while the whole map is unchanged, so they are dropped once it changes.
 func (g *Group) MapSlots(config, planned attr.Value, change func(slot string, device attr.Value) attr.Value) attr.Value {
 	devices, changed := Entries(planned), false
 	for slot, device := range devices {
@@ -72,8 +72,8 @@ func (g *Group) MapSlots(config, planned attr.Value, change func(slot string, de
 	return g.Mapping(devices)
 }
 
-// Inherit replaces the values of an object that isOpen selects by those of all, which holds every
-// setting of the guest. A map keeps its slots.
+// Inherit replaces the values of object that isOpen selects with those from all, which contains
+// every setting of the guest. A map keeps its slots.
 func (g *Group) Inherit(object, all attr.Value, isOpen func(attr.Value) bool) attr.Value {
 	if !IsKnown(object) || !IsKnown(all) {
 		return object
@@ -105,7 +105,7 @@ func (g *Group) Inherit(object, all attr.Value, isOpen func(attr.Value) bool) at
 	return g.Object(fields)
 }
 
-// Own is the object of the group's attributes in a document, which has others too.
+// Own returns an object with only the group's attributes from a document.
 func (g *Group) Own(d Document) attr.Value {
 	own := make(map[string]attr.Value, len(g.Settings)+len(g.Groups))
 	for name := range g.ObjectType().AttrTypes {

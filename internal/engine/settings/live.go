@@ -7,20 +7,19 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 )
 
-// MayWait reports whether a change may wait for the next start, so that PVE tells of
-// it until then.
+// MayWait reports whether PVE may list a change as pending until the next start.
 func MayWait(l Live) bool { return l != AtOnce && l != Unnoticed }
 
-// features are the words of a VM's hotplug setting.
+// features maps each hotplug mode to its word in a VM's hotplug setting.
 var features = map[Live]string{
 	HotplugDisk: "disk", HotplugNetwork: "network", HotplugUSB: "usb", HotplugCPU: "cpu", HotplugMemory: "memory",
 }
 
-// AlwaysWaits tells which changes wait for the next start whatever can be plugged.
+// AlwaysWaits reports whether a change takes effect only at the next start, regardless of hotplug.
 func AlwaysWaits(l Live) bool { return l == AtRestart || l == Unnoticed }
 
-// WaitsWithout tells which changes certainly wait for the next start of a guest that
-// has these features of hotplug.
+// WaitsWithout returns a predicate for the changes that definitely wait for the next start of a
+// guest with these hotplug features.
 func WaitsWithout(hotplug []string) func(Live) bool {
 	return func(l Live) bool {
 		feature, plugs := features[l]
@@ -28,7 +27,7 @@ func WaitsWithout(hotplug []string) func(Live) bool {
 	}
 }
 
-// Waits reports whether the change of a setting is one of those that wait.
+// Waits reports whether the setting changes and, according to waits, the change stays pending.
 func (s *Setting) Waits(planned, held attr.Value, waits func(Live) bool) bool {
 	if s.Source == Local || s.Source == Reported || s.Source == Secret || !waits(s.Live) {
 		return false
@@ -36,7 +35,7 @@ func (s *Setting) Waits(planned, held attr.Value, waits func(Live) bool) bool {
 	return planned != nil && (held == nil || !planned.Equal(held))
 }
 
-// Waits reports whether the change of a group is one of those that wait.
+// Waits reports whether the group has a change that, according to waits, stays pending.
 func (g *Group) Waits(planned, held attr.Value, waits func(Live) bool) bool {
 	if planned == nil || held != nil && planned.Equal(held) {
 		return false
@@ -62,7 +61,7 @@ func (g *Group) Waits(planned, held attr.Value, waits func(Live) bool) bool {
 	return false
 }
 
-// mayWait reports whether any change of the group is one of those that wait.
+// mayWait reports whether any possible change to the group would stay pending.
 func (g *Group) mayWait(waits func(Live) bool) bool {
 	return (g.Slots != nil || g.Device != "") && waits(g.Live) || slices.ContainsFunc(g.Groups, func(sub *Group) bool { return sub.mayWait(waits) }) ||
 		slices.ContainsFunc(g.Settings, func(s Setting) bool { return s.Waits(s.Form.Unknown(), nil, waits) })

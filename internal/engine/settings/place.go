@@ -7,54 +7,55 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// place is where a setting is inside the value of a configuration key.
+// place locates a setting within the value of a configuration key.
 type place interface {
-	// Get finds the setting's text; a value that does not mention it has none.
+	// Get returns the setting's text, and whether value contains it.
 	Get(value string) (text string, ok bool)
-	// Put returns the value with the setting changed, everything else kept.
+	// Put returns value with the setting changed and everything else kept.
 	Put(value, text string) (string, error)
-	// Drop returns the value without the setting; "" when nothing is left.
+	// Drop returns value without the setting, or "" if nothing is left.
 	Drop(value string) (string, error)
-	// Properties are the names that PVE reads the setting under in a value that is a
-	// property string, its own first: nil is the whole value, and none what only follows
-	// from it.
+	// Properties returns the names that PVE accepts for the setting in a property string, the
+	// primary name first. It is nil for a setting that is the whole value, and empty for one that
+	// is only derived from it.
 	Properties() []string
 }
 
-// Whole is a setting that is a key's whole value. What was set to nothing reads
-// back as one blank.
+// Whole is a setting that is a key's whole value. A value that was set to empty reads back as one
+// space.
 type Whole struct{}
 
-// Get finds the setting's text.
+// Get returns the setting's text.
 func (Whole) Get(value string) (string, bool) { return value, strings.TrimSpace(value) != "" }
 
-// Put changes the setting in a value.
+// Put returns value with the setting changed.
 func (Whole) Put(_, text string) (string, error) { return text, nil }
 
-// Drop takes the setting out of a value.
+// Drop returns value without the setting.
 func (Whole) Drop(string) (string, error) { return "", nil }
 
-// Properties are none: it is the whole value.
+// Properties returns nil, because the setting is the whole value.
 func (Whole) Properties() []string { return nil }
 
 // Prop is a setting that is one property of a property string.
 type Prop struct {
 	Name string
-	// Aliases are other names that PVE reads it under.
+	// Aliases are other names that PVE accepts for it.
 	Aliases []string
-	// Bare properties may be written without their name, in front.
+	// Bare is set if the property may be written first, without its name.
 	Bare bool
-	// Off is written instead of dropping the property while others stay, where
-	// PVE requires it beside them.
+	// Off is written instead of dropping the property while others remain, if PVE requires it
+	// alongside them.
 	Off string
-	// Head is a bare property that PVE requires beside this one; what lacks it
-	// gets its off.
+	// Head is a bare property that PVE requires alongside this one. If it is missing, its Off value
+	// is written.
 	Head *Prop
-	// Alone properties are what the key is about: without one there is no key.
+	// Alone is set if the key cannot exist without this property, so that dropping it drops the
+	// key.
 	Alone bool
 }
 
-// Get finds the setting's text.
+// Get returns the setting's text.
 func (p Prop) Get(value string) (string, bool) {
 	props, err := codec.ParseProps(value)
 	if err != nil {
@@ -63,7 +64,7 @@ func (p Prop) Get(value string) (string, bool) {
 	return props.Get(p.written(props))
 }
 
-// Put changes the setting in a value.
+// Put returns value with the setting changed.
 func (p Prop) Put(value, text string) (string, error) {
 	if p.Head != nil {
 		if _, said := p.Head.Get(value); !said {
@@ -83,7 +84,7 @@ func (p Prop) Put(value, text string) (string, error) {
 	return Render(props), nil
 }
 
-// Drop takes the setting out of a value.
+// Drop returns value without the setting.
 func (p Prop) Drop(value string) (string, error) {
 	if p.Alone {
 		return "", nil
@@ -99,11 +100,11 @@ func (p Prop) Drop(value string) (string, error) {
 	return p.Put(value, p.Off)
 }
 
-// Properties are its name and the other ones.
+// Properties returns the name and its aliases.
 func (p Prop) Properties() []string { return append([]string{p.Name}, p.Aliases...) }
 
-// written is the key that the property has in a property string: the name that
-// it has there, none where it is or can be written bare, else its own.
+// written returns the property's key in props: the name or alias that is present, otherwise "" if
+// it may be bare, otherwise its name.
 func (p Prop) written(props codec.Props) string {
 	for _, name := range p.Properties() {
 		if _, named := props.Get(name); named {
@@ -116,7 +117,7 @@ func (p Prop) written(props codec.Props) string {
 	return p.Name
 }
 
-// Render writes a property string.
+// Render formats a property string.
 func Render(props codec.Props) string {
 	var parts []string
 	for _, each := range props.All() {
@@ -125,15 +126,15 @@ func Render(props codec.Props) string {
 	return strings.Join(parts, ",")
 }
 
-// IPAddress and IPMethod share a property of ipconfigN that holds either an
-// address with its prefix length or the word for a method.
+// IPAddress and IPMethod share a property of ipconfigN, which contains either a CIDR address or the
+// name of a method.
 type (
-	// IPAddress is the address.
+	// IPAddress is the static address.
 	IPAddress struct{ Prop }
-	// IPMethod is how it is had.
+	// IPMethod is how the address is assigned.
 	IPMethod struct {
 		Prop
-		// Gateway is the property that only a static address may have beside it.
+		// Gateway is the property that is allowed only with a static address.
 		Gateway string
 	}
 )
@@ -141,13 +142,13 @@ type (
 // MethodStatic is the method of a configured address.
 const MethodStatic = "static"
 
-// Get finds the setting's text.
+// Get returns the address, if the property contains one.
 func (p IPAddress) Get(value string) (string, bool) {
 	text, ok := p.Prop.Get(value)
 	return text, ok && strings.Contains(text, "/")
 }
 
-// Get finds the setting's text.
+// Get returns the method, which is static if the property contains an address.
 func (p IPMethod) Get(value string) (string, bool) {
 	text, ok := p.Prop.Get(value)
 	if strings.Contains(text, "/") {
@@ -156,7 +157,7 @@ func (p IPMethod) Get(value string) (string, bool) {
 	return text, ok
 }
 
-// Put changes the setting in a value.
+// Put returns value with the method changed.
 func (p IPMethod) Put(value, text string) (string, error) {
 	if text != MethodStatic {
 		value, err := Prop{Name: p.Gateway}.Drop(value)
@@ -171,7 +172,7 @@ func (p IPMethod) Put(value, text string) (string, error) {
 	return value, nil
 }
 
-// Drop leaves an address alone, which came from the other setting.
+// Drop removes the method. It keeps an address, which belongs to the other setting.
 func (p IPMethod) Drop(value string) (string, error) {
 	if current, ok := p.Prop.Get(value); ok && strings.Contains(current, "/") {
 		return value, nil

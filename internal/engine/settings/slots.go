@@ -12,19 +12,19 @@ import (
 
 // Slots are the keys of a map of devices.
 type Slots struct {
-	// Names are those of the slots, before their numbers.
+	// Names are the slot prefixes, without numbers.
 	Names guestconfig.Slots
-	// Keys checks what is no numbered slot, where the map has other keys; nil is slots.
+	// Keys validates the keys of a map that is not keyed by numbered slots. It is nil for slots.
 	Keys validator.String
-	// Key is the name of the configuration keys where it is another one.
+	// Key is the prefix of the configuration keys, if it differs from the slots'.
 	Key string
-	// Holds tells which values are such devices; nil is all.
+	// Holds reports whether a value is a device of this kind; nil accepts all.
 	Holds func(value string) bool
-	// MayBeEmpty slots are no devices: of one that says nothing PVE keeps nothing.
+	// MayBeEmpty is set for slots that are not devices. PVE does not store one that has no values.
 	MayBeEmpty bool
 }
 
-// validator checks the keys of the map.
+// validator returns the validator for the map's keys.
 func (s *Slots) validator() validator.String {
 	if s.Keys != nil {
 		return s.Keys
@@ -32,10 +32,10 @@ func (s *Slots) validator() validator.String {
 	return validators.Slot(s.Names)
 }
 
-// Numbered are the slots of one name, under the keys that are called the same.
+// Numbered returns the slots with one prefix, stored under configuration keys of the same name.
 func Numbered(name string) *Slots { return &Slots{Names: guestconfig.Slots{name}} }
 
-// KeyOf is the configuration key of a slot.
+// KeyOf returns the configuration key of a slot.
 func (s *Slots) KeyOf(slot string) string {
 	if s.Key == "" {
 		return slot
@@ -43,7 +43,7 @@ func (s *Slots) KeyOf(slot string) string {
 	return s.Key + strings.TrimPrefix(slot, s.Names[0])
 }
 
-// SlotOf is the slot whose device a configuration key holds, if it holds one.
+// SlotOf returns the slot for a configuration key, if it contains a device of this kind.
 func (s *Slots) SlotOf(key, value string) (slot string, ok bool) {
 	if s.Key != "" {
 		number, ok := strings.CutPrefix(key, s.Key)

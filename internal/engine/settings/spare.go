@@ -8,9 +8,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
-// Spare is what of a group's value needs saying in a configuration: neither what
-// holds where PVE's configuration says nothing, nor this provider's own defaults,
-// nor objects of which nothing is left.
+// Spare reduces a group's value to what a configuration needs to set. It removes PVE's defaults,
+// the provider's own defaults, and objects that end up empty.
 func (g *Group) Spare(ctx context.Context, value attr.Value) attr.Value {
 	if !IsKnown(value) {
 		return value
@@ -28,7 +27,8 @@ func (g *Group) Spare(ctx context.Context, value attr.Value) attr.Value {
 	return g.Mapping(elements)
 }
 
-// spareObject spares one object. One that is kept says something by being there.
+// spareObject removes the defaults from one object. If kept is set, the object stays even when
+// empty, because its presence is meaningful.
 func (g *Group) spareObject(ctx context.Context, value attr.Value, kept bool) attr.Value {
 	object, ok := value.(types.Object)
 	if !ok || !IsKnown(value) {
@@ -52,7 +52,7 @@ func (g *Group) spareObject(ctx context.Context, value attr.Value, kept bool) at
 	return types.ObjectValueMust(object.AttributeTypes(ctx), fields)
 }
 
-// isDefault reports whether a value is what holds where none is configured.
+// isDefault reports whether a value equals the one that applies when none is configured.
 func (s *Setting) isDefault(value attr.Value) bool {
 	if !IsKnown(value) {
 		return false
@@ -61,8 +61,8 @@ func (s *Setting) isDefault(value attr.Value) bool {
 	return imported || s.IsAbsent(value)
 }
 
-// IsAbsent reports whether a known value is what holds where PVE's configuration
-// says nothing.
+// IsAbsent reports whether a known value equals the one that applies when PVE's configuration omits
+// the setting.
 func (s *Setting) IsAbsent(value attr.Value) bool {
 	return !IsNull(s.Absent) && s.Form.Same(value, s.Absent)
 }

@@ -10,7 +10,8 @@ import (
 	"terraform-provider-proxmox/internal/textfile"
 )
 
-// Separated is a list that is written with one separator, and read with any of the accepted.
+// Separated returns the spelling of a list that is written with one separator and read with any of
+// the accepted ones.
 func Separated(written, accepted string) ListSpelling {
 	return ListSpelling{
 		Split: func(text string) ([]string, error) { return codec.SplitAny(text, accepted), nil },
@@ -18,7 +19,7 @@ func Separated(written, accepted string) ListSpelling {
 	}
 }
 
-// sorted is [Separated] for a list that is read in order, and without doubles.
+// sorted is like [Separated], but sorts and deduplicates the list when reading.
 func sorted(written, accepted string) ListSpelling {
 	spelling := Separated(written, accepted)
 	spelling.Split = func(text string) ([]string, error) {
@@ -29,8 +30,8 @@ func sorted(written, accepted string) ListSpelling {
 	return spelling
 }
 
-// TagList is how PVE writes tags: it also accepts commas and blanks, and sorts. Most
-// clusters keep them in lower case, which is not said here.
+// TagList is how PVE writes tags. PVE also accepts commas and spaces, and sorts them. Most clusters
+// also lowercase them, which is not handled here.
 var TagList = sorted(";", ";, ")
 
 // BlankList is how PVE writes name servers and search domains.
@@ -39,13 +40,13 @@ var BlankList = Separated(" ", ";, ")
 // SemicolonList is how PVE writes several values inside a property string.
 var SemicolonList = Separated(";", "; ")
 
-// NameList is how PVE writes names of users, groups or privileges: it also accepts blanks
-// and semicolons, and tells some of them in lines.
+// NameList is how PVE writes names of users, groups or privileges. PVE also accepts spaces and
+// semicolons, and returns some lists as lines.
 var NameList = sorted(",", ",; \n")
 
-// KeyList is how PVE writes SSH keys: one a line, percent-encoded as a whole inside
-// the form's own encoding. A text may hold several, as a file of them does, whose
-// comments PVE would refuse.
+// KeyList is how PVE writes SSH keys: one per line, percent-encoded as a whole in addition to the
+// form's own encoding. An element may contain several keys, like a key file. Its comments are
+// dropped, because PVE would reject them.
 var KeyList = ListSpelling{
 	Split: func(text string) ([]string, error) {
 		decoded, err := url.PathUnescape(text)
@@ -60,8 +61,7 @@ var KeyList = ListSpelling{
 		}
 		return keys, nil
 	},
-	// PVE's format allows only unreserved characters and % here, so that a blank
-	// must not become "+".
+	// PVE's format allows only unreserved characters and % here, so a space must not become "+".
 	Join: func(keys []string) string {
 		var lines []string
 		for _, file := range keys {

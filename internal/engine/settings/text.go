@@ -14,32 +14,34 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// Stored declares how PVE stores a text. Flags combine: OneLine | Bytes. Whitespace around
-// a text never makes a difference, since PVE trims most texts.
+// Stored declares how PVE stores a text. Flags combine: OneLine | Bytes. Surrounding whitespace
+// never causes a diff, since PVE trims most texts.
 type Stored uint8
 
 // Plain texts come back as they were sent, line breaks included.
 const Plain Stored = 0
 
 const (
-	// OneLine texts hold no line break: PVE rejects it, or drops what follows.
+	// OneLine texts cannot contain a line break: PVE rejects it, or drops what follows.
 	OneLine Stored = 1 << iota
 	// NotZero texts cannot be "0", which PVE treats as empty.
 	NotZero
-	// NotEmpty texts cannot be unset by an empty one, as is so wherever a row has a default.
+	// NotEmpty texts cannot be unset with an empty string. That also applies to every row with a
+	// default.
 	NotEmpty
-	// ASCII texts hold nothing else.
+	// ASCII texts may contain only ASCII.
 	ASCII
-	// Bytes are written to a file without encoding, and used by programs that expect UTF-8:
-	// paths, commands, LDAP names. They travel as [codec.ToBytes] says.
+	// Bytes texts are written to a file without encoding, and used by programs that expect UTF-8:
+	// paths, commands, LDAP names. They are encoded with [codec.ToBytes].
 	Bytes
-	// Latin1 texts are in such a file too, but are shown to people. Text that Latin-1 can hold is
-	// sent unchanged, so that the web interface shows it; any other travels like [Bytes].
+	// Latin1 texts are stored in such a file too, but are displayed to users. Text that fits
+	// Latin-1 is sent unchanged, so that the web interface shows it correctly; any other is encoded
+	// like [Bytes].
 	Latin1
 	// Percent texts are percent-decoded by PVE when it receives them. It returns them decoded:
 	// pass them through [Stored.Encode] before they are read.
 	Percent
-	// Base64 texts are sent and returned in base64. One that is encoded already is sent as it is.
+	// Base64 texts are sent and returned in base64. One that is already encoded is sent as it is.
 	Base64
 )
 
@@ -61,7 +63,7 @@ func (s Stored) Encode(text string) string {
 	return text
 }
 
-// Decode returns the text that a value in a response stands for.
+// Decode returns the text that a value in a response represents.
 func (s Stored) Decode(value string) string {
 	var text string
 	switch {
@@ -73,15 +75,15 @@ func (s Stored) Decode(value string) string {
 		text = codec.FromBytes(value)
 	}
 	if s.Encode(text) != value {
-		return value // It was not written in this way, or the row has no encoding.
+		return value // It was not encoded this way, or the row has no encoding.
 	}
 	return text
 }
 
-// comparable returns one form for all texts that are sent alike.
+// comparable normalizes a text, so that texts with the same encoding compare equal.
 func (s Stored) comparable(text string) string { return s.Decode(s.Encode(text)) }
 
-// problem says why PVE cannot store a text; "" when it can.
+// problem returns why PVE cannot store a text, or "" if it can.
 func (s Stored) problem(text string) string {
 	switch {
 	case s&OneLine != 0 && strings.ContainsAny(text, "\r\n"):
@@ -94,8 +96,8 @@ func (s Stored) problem(text string) string {
 	return ""
 }
 
-// CheckTexts adds an error for each configured text that PVE would reject or lose. A value
-// that the state has already is not sent, and passes.
+// CheckTexts adds an error for each configured text that PVE would reject or lose. A value that is
+// already in the state is not sent, so it passes.
 func (g *Group) CheckTexts(config, state Document, diags *diag.Diagnostics) {
 	configured := config.Object()
 	g.EachIn(path.Empty(), configured, configured, state.Object(), func(s *Setting, at path.Path, value, held attr.Value) {
@@ -108,12 +110,13 @@ func (g *Group) CheckTexts(config, state Document, diags *diag.Diagnostics) {
 	})
 }
 
-// textProblem says why PVE cannot store the texts of a known value; "" when it can. It never
-// quotes them: they may be secret.
+// textProblem returns why PVE cannot store the texts of a known value, or "" if it can. It never
+// quotes them, because they may be secret.
 func (s *Setting) textProblem(value attr.Value) string {
 	var stored Stored
 	var formats []Format
-	// written are the texts as they are configured, sent as PVE gets them: an item may hold several.
+	// written are the texts as configured, sent as PVE receives them: one element may contain
+	// several items.
 	var written, sent []string
 	switch form := s.Form.(type) {
 	case Text:
@@ -133,7 +136,7 @@ func (s *Setting) textProblem(value attr.Value) string {
 		return "is required, and must not be empty"
 	}
 	if printed == "" && (stored&NotEmpty != 0 || !IsNull(s.Absent) && s.Form.Print(s.Absent) != "") {
-		return "is empty, and Proxmox VE would go on with another value. Set a value, or remove the attribute (null)"
+		return "is empty, and Proxmox VE would use another value instead. Set a value, or remove the attribute (null)"
 	}
 	if printed == "" {
 		return ""
@@ -155,12 +158,13 @@ func (s *Setting) textProblem(value attr.Value) string {
 	}
 	var separator *codec.PropError
 	if _, err := s.Place.Put("", printed); errors.As(err, &separator) {
-		return "contains a comma, a control character or, as the first value of a line, an equals sign. Proxmox VE separates settings by these: remove it"
+		return "contains a comma, a control character or, as the first value of a line, an equals sign. Proxmox VE uses these as " +
+			"separators: remove the character"
 	}
 	return ""
 }
 
-// textProblem says why PVE cannot store a text of one of the items.
+// textProblem returns why PVE cannot store a text in one of the items, or "".
 func (f Items) textProblem(value attr.Value) string {
 	set, _ := value.(types.Set)
 	for _, item := range set.Elements() {

@@ -15,52 +15,51 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// Setting is one attribute: its schema, and where and how PVE keeps it. The
-// table of settings drives the schema, the plan, the refresh and the update, so
-// that a new setting is one more entry.
+// Setting is one attribute: its schema, and where and how PVE stores it. The table of settings
+// drives the schema, plan, refresh and update, so adding a setting takes one more row.
 type Setting struct {
 	Name string
 	Doc  string
 	Form Form
-	// Key is PVE's configuration key; empty inside a map of slots, where the
-	// slot tells it.
+	// Key is PVE's configuration key. It is empty inside a map of slots, where the slot determines
+	// it.
 	Key string
-	// Place is where in the key's value the setting is.
+	// Place locates the setting within the key's value.
 	Place place
-	// Absent is what holds when PVE's configuration does not say; nil is null.
+	// Absent is the value that applies when PVE's configuration omits the setting; nil means null.
 	Absent attr.Value
-	// Default ends the sentence "Defaults to …" of the description in place of Absent, such as
-	// "the node's keyboard"; [NoDefault] leaves the sentence out.
+	// Default replaces Absent in the description's sentence "Defaults to …", for example "the
+	// node's keyboard". [NoDefault] omits the sentence.
 	Default string
-	// Imported is what a local setting holds after an import; nil is absent.
+	// Imported is the value of a local setting after an import; nil means Absent.
 	Imported attr.Value
-	// Source tells whose the value is.
+	// Source is where the value comes from.
 	Source source
-	// Live tells when a change takes effect in a running guest.
+	// Live is when a change takes effect in a running guest.
 	Live Live
-	// Kept settings keep their value when they are no longer configured, since
-	// PVE has no default for them, or they say how a device was made.
+	// Kept settings keep their value when they are no longer configured, because PVE has no default
+	// for them, or because they describe how a device was created.
 	Kept bool
-	// OnlyIfSet settings of an object are not read, and so left alone, until they are configured
-	// or imported. A new attribute needs it where people may have set its value by hand.
+	// OnlyIfSet settings of an object are not read, and so not managed, until they are configured
+	// or imported. A new attribute needs this if users may have set its value manually.
 	OnlyIfSet bool
 	// Filled settings of a configured device are in the state even if they are not configured,
-	// since only PVE knows them.
+	// because PVE assigns them.
 	Filled bool
-	// Fixed settings cannot be changed once their device was made.
+	// Fixed settings cannot be changed after their device is created.
 	Fixed bool
-	// Root tells which values, as PVE writes them, PVE takes from root@pam alone,
-	// signed in by password; nil is none.
+	// Root reports whether a value, in PVE's syntax, requires root@pam logged in with a password;
+	// nil means none does.
 	Root func(value string) bool
-	// Since is the first version of PVE that knows it, such as "9.1"; "" is all.
+	// Since is the first PVE version that supports the setting, such as "9.1"; "" means all.
 	Since string
-	// Buses are those whose disks know it; nil is all.
+	// Buses lists the disk buses that support the setting; nil means all.
 	Buses []string
-	// Uses are what its change needs of the token.
+	// Uses lists the capabilities that changing the setting requires.
 	Uses []Use
 }
 
-// KnownIn reports whether a version of PVE knows the setting.
+// KnownIn reports whether a PVE version supports the setting.
 func (s *Setting) KnownIn(version proxmox.Version) bool {
 	if s.Since == "" {
 		return true
@@ -69,24 +68,24 @@ func (s *Setting) KnownIn(version proxmox.Version) bool {
 	return err == nil && version.AtLeast(since.Major, since.Minor)
 }
 
-// Always is for settings of which PVE takes every value from root@pam alone.
+// Always is the [Setting.Root] of settings whose every value requires root@pam.
 func Always(string) bool { return true }
 
-// Live tells when a change takes effect in a running guest.
+// Live is when a change takes effect in a running guest.
 type Live int
 
 const (
-	// AtRestart is when the guest starts anew.
+	// AtRestart changes take effect at the guest's next start.
 	AtRestart Live = iota
-	// AtOnce is at once, whatever the hotplug setting.
+	// AtOnce changes take effect immediately, regardless of the hotplug setting.
 	AtOnce
-	// Unnoticed is when the guest starts anew, while PVE takes it as done at once:
-	// nothing waits there that could be told.
+	// Unnoticed changes take effect at the next start, but PVE treats them as applied immediately
+	// and does not list them as pending.
 	Unnoticed
-	// MostlyAtOnce is at once, unless a device comes or goes.
+	// MostlyAtOnce changes take effect immediately, unless a device is added or removed.
 	MostlyAtOnce
-	// HotplugDisk and the others are at once where the VM's hotplug setting names the
-	// feature and the guest plays along.
+	// HotplugDisk changes take effect immediately if the VM's hotplug setting includes the feature
+	// and the guest OS cooperates.
 	HotplugDisk
 	// HotplugNetwork is like [HotplugDisk], for its own feature.
 	HotplugNetwork
@@ -98,24 +97,24 @@ const (
 	HotplugMemory
 )
 
-// source tells where a setting's value comes from.
+// source is where a setting's value comes from.
 type source int
 
 const (
-	// Configured settings are in PVE's configuration, inherited from the
-	// template unless the configuration names them.
+	// Configured settings are stored in PVE's configuration, and inherited from the template unless
+	// they are set.
 	Configured source = iota
-	// Required settings are the same, but must be configured.
+	// Required settings are like configured ones, but must be set.
 	Required
-	// Structural settings are read like configured ones, but changed by other
-	// calls than a configuration write: a disk's size and its storage.
+	// Structural settings are read like configured ones, but changed by calls other than a
+	// configuration write: a disk's size and its storage.
 	Structural
-	// Local settings are this provider's own; PVE knows nothing of them.
+	// Local settings are provider-side; PVE does not store them.
 	Local
-	// Reported settings are found out at refresh and cannot be configured.
+	// Reported settings are computed at refresh and cannot be configured.
 	Reported
-	// Secret settings are write-only: no plan and no state holds them, and what
-	// PVE has cannot be read.
+	// Secret settings are write-only: they are in neither plan nor state, and cannot be read back
+	// from PVE.
 	Secret
 )
 
@@ -125,32 +124,29 @@ type Group struct {
 	Doc  string
 	// Slots is set for a map keyed by slot.
 	Slots *Slots
-	// Device is the configuration key of the one device that the group is, which
-	// may be there or not.
+	// Device is the configuration key if the group is a single, optional device.
 	Device string
-	// InDevices is set where the attribute "devices" shows what the group configures.
+	// InDevices is set if the "devices" attribute shows what the group configures.
 	InDevices bool
-	// Volume tells which values of a device or a slot are volumes that go with the guest,
-	// and that somebody has to have put there; nil is none.
+	// Volume reports whether a device's value is a volume that was added explicitly and is
+	// destroyed with the guest; nil means none is.
 	Volume func(value string) bool
-	// Lasting devices are never taken away: one that is no longer configured stays as
-	// it is.
+	// Lasting devices are never removed: one that is no longer configured stays as it is.
 	Lasting bool
-	// Live tells when a device that comes or goes does so in a running VM.
+	// Live is when adding or removing a device takes effect in a running VM.
 	Live Live
-	// Uses are what a change of anything in it needs of the token.
+	// Uses lists the capabilities that changing anything in the group requires.
 	Uses []Use
-	// Presence is set where an object means something though nothing is in it, as
-	// cloud_init = {} asks for a drive.
+	// Presence is set if even an empty object is meaningful, as cloud_init = {} requests a drive.
 	Presence bool
 	Settings []Setting
 	Groups   []*Group
-	// Arrange adapts a planned object whose settings depend on each other; held is what
-	// state has.
+	// Arrange adjusts a planned object whose settings depend on each other; held is its prior
+	// state.
 	Arrange func(config, planned, held map[string]attr.Value)
 }
 
-// None is what a setting holds that PVE's configuration does not mention.
+// None returns the setting's value when PVE's configuration omits it.
 func (s *Setting) None() attr.Value {
 	if s.Absent != nil {
 		return s.Absent
@@ -158,13 +154,12 @@ func (s *Setting) None() attr.Value {
 	return s.Form.Null()
 }
 
-// keyIn is the configuration key of the setting in a slot, or outside of any
-// with "".
+// keyIn returns the setting's configuration key. slotKey is the key of the enclosing slot, or "".
 func (s *Setting) keyIn(slotKey string) string {
 	return cmp.Or(s.Key, slotKey)
 }
 
-// attribute is the setting's schema.
+// attribute returns the setting's schema.
 func (s *Setting) attribute() schema.Attribute {
 	return s.Form.Attribute(s.Description(), mode{
 		required: s.Source == Required,
@@ -174,10 +169,10 @@ func (s *Setting) attribute() schema.Attribute {
 	})
 }
 
-// objectTypes remembers the types of the table's groups, which never change.
+// objectTypes caches the types of groups, which never change.
 var objectTypes sync.Map
 
-// ObjectType is the type of the group's object, or of one slot's.
+// ObjectType returns the type of the group's object, or of one slot's.
 func (g *Group) ObjectType() types.ObjectType {
 	if known, ok := objectTypes.Load(g); ok {
 		return known.(types.ObjectType)
@@ -198,7 +193,7 @@ func (g *Group) buildType() types.ObjectType {
 	return types.ObjectType{AttrTypes: attributes}
 }
 
-// Typ is the type of the group's attribute.
+// Typ returns the type of the group's attribute.
 func (g *Group) Typ() attr.Type {
 	if g.Slots != nil {
 		return types.MapType{ElemType: g.ObjectType()}
@@ -206,7 +201,7 @@ func (g *Group) Typ() attr.Type {
 	return g.ObjectType()
 }
 
-// Attributes is the schema of the group's content.
+// Attributes returns the schema of the group's content.
 func (g *Group) Attributes() map[string]schema.Attribute {
 	attributes := make(map[string]schema.Attribute, len(g.Settings)+len(g.Groups))
 	for i := range g.Settings {
@@ -218,7 +213,7 @@ func (g *Group) Attributes() map[string]schema.Attribute {
 	return attributes
 }
 
-// attribute is the group's schema.
+// attribute returns the group's schema.
 func (g *Group) attribute() schema.Attribute {
 	if g.Slots == nil {
 		return schema.SingleNestedAttribute{Optional: true, Computed: !g.holdsSecret(), MarkdownDescription: g.Doc, Attributes: g.Attributes()}
@@ -230,14 +225,14 @@ func (g *Group) attribute() schema.Attribute {
 	}
 }
 
-// Effective are the settings of the group that PVE has, to be read and not configured.
+// Effective returns a read-only copy of the group with only the settings that PVE stores.
 func (g *Group) Effective() *Group {
 	effective := g.Without(func(s *Setting) bool { return s.Source == Local || s.Source == Secret || s.IsDerived() })
 	effective.report()
 	return effective
 }
 
-// report has nothing of the group be configured.
+// report makes all settings of the group read-only.
 func (g *Group) report() {
 	for i := range g.Settings {
 		g.Settings[i].Source = Reported
@@ -247,8 +242,8 @@ func (g *Group) report() {
 	}
 }
 
-// Without is the group without some of its settings, at every depth, without what is named,
-// and without what is empty then.
+// Without returns a copy of the group without the settings that leftOut selects at any depth, the
+// named members, and groups that end up empty.
 func (g *Group) Without(leftOut func(*Setting) bool, names ...string) *Group {
 	copied := *g
 	copied.Settings, copied.Groups = nil, nil
@@ -265,8 +260,7 @@ func (g *Group) Without(leftOut func(*Setting) bool, names ...string) *Group {
 	return &copied
 }
 
-// ComputedAttributes is the schema of the group's content where nothing can be
-// configured.
+// ComputedAttributes returns the schema of the group's content, with computed groups.
 func (g *Group) ComputedAttributes() map[string]schema.Attribute {
 	attributes := make(map[string]schema.Attribute, len(g.Settings)+len(g.Groups))
 	for i := range g.Settings {
@@ -288,18 +282,17 @@ func (g *Group) computedAttribute() schema.Attribute {
 	}
 }
 
-// Has reports whether a configuration key is that of the group's device, or of a slot.
+// Has reports whether a configuration key belongs to the group's device or one of its slots.
 func (g *Group) Has(key string) bool {
 	return g.Device != "" && g.Device == key || g.Slots != nil && g.Slots.Names.Has(key)
 }
 
-// AllLocal reports whether the group holds nothing but this provider's own
-// settings.
+// AllLocal reports whether the group contains only provider-side settings.
 func (g *Group) AllLocal() bool {
 	return len(g.Groups) == 0 && !slices.ContainsFunc(g.Settings, func(s Setting) bool { return s.Source != Local })
 }
 
-// null is the absence of the group.
+// null returns the group's null value.
 func (g *Group) null() attr.Value {
 	if g.Slots != nil {
 		return types.MapNull(g.ObjectType())
@@ -307,7 +300,7 @@ func (g *Group) null() attr.Value {
 	return types.ObjectNull(g.ObjectType().AttrTypes)
 }
 
-// unknown is the group known after apply.
+// unknown returns the group's unknown value.
 func (g *Group) unknown() attr.Value {
 	if g.Slots != nil {
 		return types.MapUnknown(g.ObjectType())
@@ -325,7 +318,7 @@ func (g *Group) Mapping(elements map[string]attr.Value) attr.Value {
 	return types.MapValueMust(g.ObjectType(), elements)
 }
 
-// Fields are the attributes of an object, nil for a null or unknown one.
+// Fields returns the attributes of an object, or nil if it is null or unknown.
 func Fields(value attr.Value) map[string]attr.Value {
 	object, ok := value.(types.Object)
 	if !ok || object.IsNull() || object.IsUnknown() {
@@ -334,7 +327,7 @@ func Fields(value attr.Value) map[string]attr.Value {
 	return object.Attributes()
 }
 
-// Entries are the elements of a map, nil for a null or unknown one.
+// Entries returns the elements of a map, or nil if it is null or unknown.
 func Entries(value attr.Value) map[string]attr.Value {
 	mapping, ok := value.(types.Map)
 	if !ok || mapping.IsNull() || mapping.IsUnknown() {
@@ -343,17 +336,17 @@ func Entries(value attr.Value) map[string]attr.Value {
 	return mapping.Elements()
 }
 
-// IsNull reports whether there is no value: null, or no holder at all.
+// IsNull reports whether a value is null or nil.
 func IsNull(value attr.Value) bool {
 	return value == nil || value.IsNull()
 }
 
-// IsKnown reports whether there is a value that is known and not null.
+// IsKnown reports whether a value is known and not null.
 func IsKnown(value attr.Value) bool {
 	return !IsNull(value) && !value.IsUnknown()
 }
 
-// Walk visits each setting of the group that a value configures, and each slot.
+// Walk visits the path of each setting, device and slot of the group that value configures.
 func (g *Group) Walk(at path.Path, value attr.Value, visit func(path.Path)) {
 	if g.Device != "" && !IsNull(value) {
 		visit(at)
@@ -382,7 +375,7 @@ func (g *Group) walkObject(at path.Path, value attr.Value, visit func(path.Path)
 	}
 }
 
-// unknownObject is one object of the group known after apply.
+// unknownObject returns the unknown value for one object of the group.
 func unknownObject(g *Group) attr.Value {
 	return types.ObjectUnknown(g.ObjectType().AttrTypes)
 }

@@ -8,26 +8,26 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 )
 
-// Planner decides what a plan holds for the settings of the table.
+// Planner computes the planned values of a table's settings.
 //
-//   - What is configured is planned, in state's spelling where both mean one
-//     thing.
-//   - What is not configured is null: it is inherited, and nobody's business here.
-//   - What an import has filled stays as it is.
-//   - What was applied from the configuration and is no longer configured returns to
-//     PVE's default, and is null.
+//   - A configured value is planned as is, or in the state's spelling if the two are equivalent.
+//   - A value that is not configured is null: it is inherited and not managed.
+//   - A value that an import filled in is kept.
+//   - A value that was applied and is no longer configured reverts to PVE's default, and is
+//     null.
 type Planner struct {
 	Applied Applied
-	// KeepLocal keeps state's value of local settings even where another is
-	// configured: an import alone changes nothing.
+	// KeepLocal keeps the state's value of local settings even if another is configured, so that an
+	// import alone causes no diff.
 	KeepLocal bool
-	// Whole also plans what is not configured: what the guest will have. Then "state"
-	// is all that it has, and what that does not tell is unknown.
+	// Whole also plans settings that are not configured, to predict all values that the guest will
+	// have. The state argument is then all of its actual settings, and anything missing there is
+	// unknown.
 	Whole bool
 }
 
-// group plans a group from its configured value and the one in state; both may
-// be nil where what would hold them is absent.
+// group plans a group from its configured value and its state. Either may be nil if the parent is
+// absent.
 func (p Planner) group(g *Group, at path.Path, config, state attr.Value) attr.Value {
 	switch {
 	case config != nil && config.IsUnknown():
@@ -42,8 +42,7 @@ func (p Planner) group(g *Group, at path.Path, config, state attr.Value) attr.Va
 	return p.slots(g, at, config, state)
 }
 
-// inherited plans a group that is not configured: what is left of it in state once what
-// was applied is taken out.
+// inherited plans a group that is not configured: its state, minus what was applied.
 func (p Planner) inherited(g *Group, at path.Path, state attr.Value) attr.Value {
 	switch {
 	case state == nil && p.Whole:
@@ -59,7 +58,7 @@ func (p Planner) inherited(g *Group, at path.Path, state attr.Value) attr.Value 
 	return g.null()
 }
 
-// leftSlots are the slots of a map that is no longer configured but for those that were.
+// leftSlots returns the state of a map that is no longer configured, minus the applied slots.
 func (p Planner) leftSlots(g *Group, at path.Path, state attr.Value) attr.Value {
 	applied := p.Applied.Slots(at)
 	if len(applied) == 0 {
@@ -75,7 +74,7 @@ func (p Planner) leftSlots(g *Group, at path.Path, state attr.Value) attr.Value 
 	return g.Mapping(left)
 }
 
-// saysNothing reports whether nothing in an object has a value.
+// saysNothing reports whether all attributes of an object are null.
 func saysNothing(object attr.Value) bool {
 	for _, value := range Fields(object) {
 		if !IsNull(value) {
@@ -85,8 +84,7 @@ func saysNothing(object attr.Value) bool {
 	return true
 }
 
-// slots plans a map that is configured. Where that changes nothing, what an import has
-// filled stays beside it.
+// slots plans a configured map. If nothing changes, the slots that an import filled in are kept.
 func (p Planner) slots(g *Group, at path.Path, config, state attr.Value) attr.Value {
 	held, elements := Entries(state), map[string]attr.Value{}
 	for slot, element := range Entries(config) {
@@ -109,7 +107,7 @@ func (p Planner) slots(g *Group, at path.Path, config, state attr.Value) attr.Va
 	return g.Mapping(elements)
 }
 
-// Object handles one object of a group.
+// Object plans one object of a group.
 func (p Planner) Object(g *Group, at path.Path, config, state attr.Value) attr.Value {
 	if config != nil && config.IsUnknown() {
 		return unknownObject(g)
@@ -154,7 +152,7 @@ func (p Planner) unsaid(s *Setting, at path.Path, state attr.Value) attr.Value {
 	case returns && p.Whole:
 		return s.None()
 	case returns && s.Source == Local && s.isDefault(state):
-		return state // An import or an earlier release wrote down what holds anyway.
+		return state // An import or an earlier release recorded the default.
 	case returns:
 		return s.Form.Null()
 	case IsNull(state) && !s.IsDerived() && (s.Source == Reported || state == nil && p.Whole):
@@ -179,12 +177,12 @@ func (a Applied) Slots(at path.Path) []string {
 	return slots
 }
 
-// IsDerived reports whether a setting repeats another attribute, and is not read from the
+// IsDerived reports whether a setting duplicates another attribute instead of being read from the
 // guest's configuration.
 func (s *Setting) IsDerived() bool { return s.Source == Reported && s.Place == nil }
 
-// holdsSecret reports whether the group is an object with a write-only attribute at any depth.
-// Such an object is not computed: terraform test would invent a value for the secret.
+// holdsSecret reports whether the group has a write-only attribute at any depth. Such an object is
+// not computed, because terraform test would invent a value for the secret.
 func (g *Group) holdsSecret() bool {
 	for i := range g.Settings {
 		if g.Settings[i].Source == Secret {

@@ -10,35 +10,33 @@ import (
 
 // Reader fills the table's settings from a guest's configuration.
 type Reader struct {
-	// Values are the configuration's, pending changes merged in.
+	// Values is the configuration, with pending changes merged in.
 	Values  map[string]string
 	Purpose purpose
-	// Filled has what PVE fills in by itself read too, where nobody configures it.
+	// Filled also reads the values that PVE assigns itself, even if they are not configured.
 	Filled bool
-	// problems are the values that could not be read.
+	// problems are the errors for values that could not be parsed.
 	problems []error
 }
 
-// purpose is what a configuration is read for, which decides what becomes of
-// the value known before.
+// purpose is why a configuration is read, which decides what happens to the prior value.
 type purpose int
 
 const (
-	// Refreshing compares with state: the real value counts, in state's
-	// spelling where both mean one thing. What is null in state is not read.
+	// Refreshing reads the actual value, keeping the state's spelling if the two are equivalent.
+	// Settings that are null in the state are not read.
 	Refreshing purpose = iota
-	// Settling completes a plan that was applied: planned values stand, and
-	// what was to be known after apply is read.
+	// Settling completes an applied plan: planned values are kept, and unknown ones are read.
 	Settling
-	// Importing knows nothing: all slots are read.
+	// Importing has no prior values, and reads all slots.
 	Importing
-	// Owning is refreshing where everything that PVE has is the resource's: what nobody
-	// configures is read, too, and null where it says what holds anyway.
+	// Owning refreshes an object that the resource manages entirely: settings that are not
+	// configured are read too, and stay null if they are at their default.
 	Owning
 )
 
-// Group reads a group; prior is its value in state or plan, slotKey the
-// configuration key of the slot that it is in.
+// Group reads a group. prior is its value in the state or plan, and slotKey the configuration key
+// of the enclosing slot.
 func (r *Reader) Group(g *Group, slotKey string, prior attr.Value) attr.Value {
 	switch {
 	case r.Purpose == Owning:
@@ -57,7 +55,7 @@ func (r *Reader) Group(g *Group, slotKey string, prior attr.Value) attr.Value {
 	return r.SlotsOf(g, prior)
 }
 
-// owned reads a group of an object that is wholly the resource's.
+// owned reads a group of an object that the resource manages entirely.
 func (r *Reader) owned(g *Group, prior attr.Value) attr.Value {
 	if g.Slots == nil {
 		read := r.Object(g, g.Device, prior)
@@ -102,7 +100,7 @@ func (r *Reader) SlotsOf(g *Group, prior attr.Value) attr.Value {
 	return g.Mapping(elements)
 }
 
-// isEmpty reports whether an object says nothing that PVE would keep.
+// isEmpty reports whether an object has no value that PVE would store.
 func (g *Group) isEmpty(object attr.Value) bool {
 	fields := Fields(object)
 	for i := range g.Settings {
@@ -113,7 +111,7 @@ func (g *Group) isEmpty(object attr.Value) bool {
 	return !slices.ContainsFunc(g.Groups, func(sub *Group) bool { return !sub.isEmpty(fields[sub.Name]) })
 }
 
-// Object handles one object of a group.
+// Object reads one object of a group.
 func (r *Reader) Object(g *Group, slotKey string, prior attr.Value) attr.Value {
 	held := Fields(prior)
 	read := make(map[string]attr.Value, len(g.Settings)+len(g.Groups))
@@ -151,8 +149,8 @@ func (r *Reader) setting(s *Setting, slotKey string, prior attr.Value) attr.Valu
 	return real
 }
 
-// own reads a setting of an object that is wholly the resource's. What PVE has told once,
-// such as the secret of a token, it does not tell again.
+// own reads a setting of an object that the resource manages entirely. It keeps values that PVE
+// returns only once, such as a token's secret.
 func (r *Reader) own(s *Setting, slotKey string, prior attr.Value) attr.Value {
 	real := s.Form.Null()
 	if s.Source != Local {
@@ -169,8 +167,8 @@ func (r *Reader) own(s *Setting, slotKey string, prior attr.Value) attr.Value {
 	return real
 }
 
-// means reports whether the real value is what the prior one says. An empty
-// text or collection is what PVE keeps as nothing at all.
+// means reports whether the actual value is equivalent to the prior one. PVE stores an empty string
+// or collection as unset.
 func (r *Reader) means(s *Setting, prior, real attr.Value) bool {
 	if IsNull(real) {
 		return s.Form.Print(prior) == ""
@@ -181,7 +179,7 @@ func (r *Reader) means(s *Setting, prior, real attr.Value) bool {
 	return s.Form.Same(prior, real)
 }
 
-// Value is what the configuration holds for a setting.
+// Value returns a setting's value in the configuration.
 func (r *Reader) Value(s *Setting, slotKey string) attr.Value {
 	if r.Values == nil {
 		return s.Form.Null() // Nothing was read.
@@ -198,7 +196,7 @@ func (r *Reader) Value(s *Setting, slotKey string) attr.Value {
 	return value
 }
 
-// holdsAny reports whether the configuration holds anything of the group.
+// holdsAny reports whether the configuration contains any setting of the group.
 func (r *Reader) holdsAny(g *Group) bool {
 	for i := range g.Settings {
 		s := &g.Settings[i]
@@ -217,5 +215,5 @@ func (r *Reader) holdsAny(g *Group) bool {
 	return false
 }
 
-// Err joins the problems.
+// Err returns the joined parse errors.
 func (r *Reader) Err() error { return errors.Join(r.problems...) }

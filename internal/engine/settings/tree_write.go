@@ -11,18 +11,18 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// Writer turns what is configured into changes of a guest's configuration: it
-// compares with the real values, so that nothing is sent that holds already.
+// Writer turns configured values into changes to a guest's configuration. It compares them with the
+// actual values, so that unchanged settings are not sent.
 type Writer struct {
 	Applied Applied
-	// Real are the values found, now the ones wanted.
+	// Real contains the actual values, Now the desired ones.
 	Real, Now map[string]string
-	// Create gives the first value of a slot that the guest lacks.
+	// Create returns the initial value of a slot that the guest lacks.
 	Create   func(g *Group, slot string, planned attr.Value) (string, error)
 	Problems []error
 }
 
-// group writes a group; config is what is configured, planned what is planned.
+// group writes a group from its configured and planned values.
 func (w *Writer) group(g *Group, at path.Path, config, planned attr.Value) {
 	switch {
 	case g.Device != "":
@@ -68,7 +68,7 @@ func (w *Writer) slot(g *Group, at path.Path, slot string, config, planned attr.
 	w.Object(g, at, key, config, planned)
 }
 
-// Object handles one object of a group.
+// Object writes one object of a group.
 func (w *Writer) Object(g *Group, at path.Path, slotKey string, config, planned attr.Value) {
 	given, wanted := Fields(config), Fields(planned)
 	for i := range g.Settings {
@@ -107,9 +107,9 @@ func (w *Writer) setting(s *Setting, at path.Path, slotKey string, config, plann
 	w.Now[key] = value
 }
 
-// put changes a setting inside a key's value, unless the value says the same
-// already. What was not applied before is written even where PVE's default is
-// the same: what is configured stands in PVE's configuration, where PVE takes it.
+// put changes a setting within a key's value, unless that already has an equivalent one. A newly
+// configured setting is written even if it equals PVE's default, so that it appears in PVE's
+// configuration, unless PVE might reject it.
 func (w *Writer) put(s *Setting, at path.Path, key, value string, want attr.Value) (string, error) {
 	text, said := s.Place.Get(value)
 	if !said && s.IsAbsent(want) && (w.Applied.Has(at) || s.isPicky(key)) {
@@ -123,13 +123,13 @@ func (w *Writer) put(s *Setting, at path.Path, key, value string, want attr.Valu
 	return s.Place.Put(value, s.Form.Print(want))
 }
 
-// isPicky reports whether PVE may refuse the setting at a key, its default included:
-// it knows it for other buses, from a later version on, or takes it from root alone.
+// isPicky reports whether PVE may reject the setting at a key, even with its default value: it is
+// for other buses, needs a newer version, or requires root.
 func (s *Setting) isPicky(key string) bool {
 	return s.Root != nil || s.Since != "" || !s.KnownTo(key)
 }
 
-// KnownTo reports whether PVE knows the setting for the bus of a slot.
+// KnownTo reports whether PVE supports the setting on a slot's bus.
 func (s *Setting) KnownTo(slot string) bool {
 	return s.Buses == nil || slices.Contains(s.Buses, strings.TrimRight(slot, "0123456789"))
 }
@@ -138,7 +138,7 @@ func (w *Writer) fail(at path.Path, err error) {
 	w.Problems = append(w.Problems, fmt.Errorf("%s: %w", at, err))
 }
 
-// Update is the difference between the real and the wanted values.
+// Update returns the difference between the actual and the desired values.
 func (w *Writer) Update() proxmox.ConfigUpdate {
 	update := proxmox.ConfigUpdate{Set: map[string]string{}}
 	for key, value := range w.Now {

@@ -7,23 +7,22 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 )
 
-// Use is what the change of a setting needs of the token, beside what it takes to make
-// the guest.
+// Use is a capability that changing a setting requires, beyond those for creating the guest.
 type Use struct {
 	// Capability is a name in [privileges.Capabilities].
 	Capability string
-	// Action is what is done, in the infinitive.
+	// Action describes the operation, in the infinitive.
 	Action string
-	// If tells which devices need it, by their attributes; nil is all.
+	// If reports whether a device with these attributes needs it; nil means all do.
 	If func(device map[string]attr.Value) bool
-	// Object is the sort of what the device names, in a word of [privileges.Scope], and Name
-	// finds its name, "" where there is none.
+	// Object is the kind of object that the device refers to, as a key of [privileges.Scope]. Name
+	// returns that object's name, or "".
 	Object string
 	Name   func(device map[string]attr.Value) string
 }
 
-// UsesOf are those of the change of a setting in the table, its group's first, and the
-// planned attributes of what it is in: a device, or the whole guest.
+// UsesOf returns the uses for changing a setting, its group's first, and the planned attributes of
+// the enclosing device or guest.
 func (g *Group) UsesOf(s *Setting, at path.Path, planned map[string]attr.Value) ([]Use, map[string]attr.Value) {
 	steps := at.Steps()
 	i := slices.IndexFunc(g.Groups, func(sub *Group) bool { return steps[0].Equal(path.PathStepAttributeName(sub.Name)) })

@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
-// orNull accepts the numbers that another check does, and tells who writes one for none
-// what to write instead.
+// orNull wraps a validator, and tells users who write a number below 1 to mean "none" what to write
+// instead.
 type orNull struct {
 	validator.Int64
 	instead string
@@ -27,11 +27,11 @@ func (v orNull) ValidateInt64(ctx context.Context, req validator.Int64Request, r
 	v.Int64.ValidateInt64(ctx, req, resp)
 }
 
-// WholeMiB accepts sizes in GiB that are whole MiB.
+// WholeMiB accepts sizes in GiB that are a whole number of MiB.
 type WholeMiB struct{}
 
 // Description describes the check.
-func (WholeMiB) Description(context.Context) string { return "must be whole MiB" }
+func (WholeMiB) Description(context.Context) string { return "must be a whole number of MiB" }
 
 // MarkdownDescription describes the check.
 func (v WholeMiB) MarkdownDescription(ctx context.Context) string { return v.Description(ctx) }
@@ -43,11 +43,11 @@ func (WholeMiB) ValidateFloat64(_ context.Context, req validator.Float64Request,
 	}
 	if mib := req.ConfigValue.ValueFloat64() * 1024; mib != math.Trunc(mib) {
 		resp.Diagnostics.AddAttributeError(req.Path, "Invalid size",
-			"A size in GiB must be whole MiB, such as 3.5: Proxmox VE rounds any other size, and the plan would never be empty.")
+			"A size in GiB must be a whole number of MiB, such as 3.5 GiB: Proxmox VE rounds any other size, and the plan would never be empty.")
 	}
 }
 
-// Check adds the errors that a configuration with the text in the setting's place would get.
+// Check runs the setting's validators on text, as if it were configured at the path.
 func (s *Setting) Check(ctx context.Context, at path.Path, text string, diags *diag.Diagnostics) {
 	form, ok := s.Form.(Text)
 	if !ok {

@@ -8,11 +8,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 )
 
-// Visitor is given each setting that the configuration names: its path, what is
-// planned, and what is in state, nil where what would hold it is not there.
+// Visitor is called for each configured setting with its path, planned value and state value. A
+// value is nil if its parent is absent.
 type Visitor func(s *Setting, at path.Path, planned, held attr.Value)
 
-// each visits the configured settings of a group, in order of their names.
+// each visits the configured settings of a group, with slots in sorted order.
 func (g *Group) each(at path.Path, config, planned, held attr.Value, visit Visitor) {
 	if g.Slots == nil {
 		g.EachIn(at, config, planned, held, visit)
@@ -24,7 +24,7 @@ func (g *Group) each(at path.Path, config, planned, held attr.Value, visit Visit
 	}
 }
 
-// EachIn is each in one object of the group.
+// EachIn visits the configured settings in one object of the group.
 func (g *Group) EachIn(at path.Path, config, planned, held attr.Value, visit Visitor) {
 	given, wanted, had := Fields(config), Fields(planned), Fields(held)
 	for i := range g.Settings {

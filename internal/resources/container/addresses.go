@@ -12,8 +12,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// findAddresses tells the configured addresses of interfaces that have static ones.
-// Those that lease theirs are asked of a running container, in one call.
+// findAddresses returns the configured static addresses. Dynamic addresses are read from the
+// running container, in one API call.
 func findAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, _ settings.Document, asks bool) guests.Found {
 	found := guests.Configured(addressing(config))
 	if !tells(found.Given) {
@@ -28,7 +28,7 @@ func findAddresses(ctx context.Context, client *proxmox.Client, config *guestcon
 	return found
 }
 
-// askAddresses are those that a running container has, and the configured ones.
+// askAddresses returns the addresses that a running container reports, plus the configured ones.
 func askAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config) (guests.Found, error) {
 	found, slots := guests.Configured(addressing(config)), map[string]string{}
 	for key, value := range guests.Wanted(config) {
@@ -41,8 +41,7 @@ func askAddresses(ctx context.Context, client *proxmox.Client, config *guestconf
 	return found, err
 }
 
-// addressing is how the interfaces are configured to have their addresses, as far as they
-// are.
+// addressing returns the addressing of each interface that configures any.
 func addressing(config *guestconfig.Config) map[string]guests.Addressing {
 	given := map[string]guests.Addressing{}
 	for key, value := range guests.Wanted(config) {
@@ -53,7 +52,7 @@ func addressing(config *guestconfig.Config) map[string]guests.Addressing {
 	return given
 }
 
-// tells reports whether there are addresses that only the container can tell.
+// tells reports whether any interface has addresses that only the container can report.
 func tells(given map[string]guests.Addressing) bool {
 	for _, each := range given {
 		if each.Told {
@@ -63,7 +62,7 @@ func tells(given map[string]guests.Addressing) bool {
 	return false
 }
 
-// addressSources are what an interface's addresses depend on.
+// addressSources returns the values that an interface's addresses depend on.
 func addressSources(d settings.Document, slot string) []attr.Value {
 	device := settings.Fields(settings.Entries(d.Values["network"])[slot])
 	return []attr.Value{device["mac_address"], device["ipv4"], device["ipv6"]}

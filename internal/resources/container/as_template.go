@@ -19,13 +19,13 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// asTemplate is the attribute that makes a container a template of others.
+// asTemplate is the attribute that converts a container to a template.
 const asTemplate = "as_template"
 
 func isTemplate(d settings.Document) bool { return settings.IsTrue(d.Values[asTemplate]) }
 
-// of is the resource for the container in the first of some values that is not null: a template is
-// managed in the provider's template_range.
+// of returns the resource for the container in the first non-null value. A template is managed in
+// the provider's template_range.
 func (r *Resource) of(values ...tftypes.Value) *Resource {
 	for _, value := range values {
 		var attributes map[string]tftypes.Value
@@ -48,8 +48,8 @@ func (r *Resource) ofTemplates() *Resource {
 	return &other
 }
 
-// expectedTemplate is what the client's view calls a container template that this run creates, by its
-// id; "" where that is not known yet.
+// expectedTemplate is the kind under which the client's view records a container template that this
+// run creates. Its name there is the VMID, or "" while that is unknown.
 const expectedTemplate = "new container template"
 
 // planAsTemplate plans whether the container is a template.
@@ -64,7 +64,8 @@ func (d *containerDraft) planAsTemplate() {
 	}
 }
 
-// planTemplateVolumes replaces a template whose volumes would change: its linked clones share them.
+// planTemplateVolumes forces replacement of a template whose volumes would change, because its
+// linked clones share them.
 func (d *containerDraft) planTemplateVolumes() {
 	if !isTemplate(d.State) || d.Unfinished() {
 		return
@@ -84,8 +85,8 @@ func (d *containerDraft) planTemplateVolumes() {
 	}
 }
 
-// planSuccession announces a new template to the clones that refer to it, and checks that the one
-// which it replaces can be destroyed.
+// planSuccession announces a new template to the clones that refer to it, and checks that the
+// template it replaces can be destroyed.
 func (r *Resource) planSuccession(ctx context.Context, d *containerDraft) {
 	switch {
 	case d.Client == nil:
@@ -93,7 +94,8 @@ func (r *Resource) planSuccession(ctx context.Context, d *containerDraft) {
 		r.CheckLinkedClones(ctx, d.State.Integer("vmid"), d.Diags)
 	case isTemplate(d.Config) && d.Creates():
 		d.Client.View.Expect(expectedTemplate, idText(d.Config.Integer("vmid")))
-		// With -replace only this second plan knows of it, and the CLI drops its warnings.
+		// With -replace, only this second plan knows about the replacement, and the CLI drops its
+		// warnings.
 		var diags diag.Diagnostics
 		r.CheckLinkedClones(ctx, d.Predecessor, &diags)
 		d.Diags.Append(diags.Errors()...)
@@ -101,15 +103,15 @@ func (r *Resource) planSuccession(ctx context.Context, d *containerDraft) {
 	}
 }
 
-// expectsTemplate reports whether this run creates a template of an id; 0 asks for one whose id is
-// not known yet, and so differs from that of every earlier one.
+// expectsTemplate reports whether this run creates a template with the VMID. 0 means one whose VMID
+// is still unknown, and so differs from that of every earlier template.
 func (d *containerDraft) expectsTemplate(vmid int) bool {
 	return d.Client != nil && d.Client.View.Expects(expectedTemplate, idText(vmid), "")
 }
 
 func idText(vmid int) string { return strings.TrimPrefix(strconv.Itoa(vmid), "0") }
 
-// checkAsTemplate refuses what a template cannot have.
+// checkAsTemplate rejects settings that a template cannot have.
 func (d *containerDraft) checkAsTemplate() {
 	if !isTemplate(d.Config) {
 		return
@@ -119,7 +121,7 @@ func (d *containerDraft) checkAsTemplate() {
 	}
 	for _, name := range []string{"ha", "replication", "wait_for", "reinstall", "linked_clone"} {
 		if value := d.Config.Values[name]; !settings.IsNull(value) && !value.Equal(types.BoolValue(false)) {
-			refuse(name, "A template never runs, and has volumes of its own that do not change.")
+			refuse(name, "A template never runs, and has its own volumes, which never change.")
 		}
 	}
 	if d.Config.Text("power") == guests.PowerRunning {
@@ -128,21 +130,21 @@ func (d *containerDraft) checkAsTemplate() {
 	for slot, mount := range d.Elements(mountGroup.Name) {
 		if volid := settings.TextOf(mount["volume"]); !settings.IsNull(mount["volume"]) && (d.Creates() || volid != codec.VolumeIn(d.Device(slot))) {
 			d.Diags.AddAttributeError(volumeAt(slot).AtName("volume"), "A container template cannot mount an existing volume or a path of the node",
-				"Proxmox VE converts all its volumes, and clones no bind mount. Mount it in the clones.")
+				"Proxmox VE converts all of a template's volumes, and cannot clone a bind mount. Mount it in the clones.")
 		}
 	}
 }
 
-// withoutBase are the types of storages whose volumes cannot become a template's.
+// withoutBase lists the storage types whose volumes cannot be converted to template volumes.
 var withoutBase = []string{"lvm", "iscsi", "iscsidirect"}
 
-// checkTemplateStorages refuses storages on which Proxmox VE creates no template.
+// checkTemplateStorages rejects storages on which Proxmox VE cannot create a template.
 func (d *containerDraft) checkTemplateStorages(ctx context.Context, c *guests.Checker) {
 	if !isTemplate(d.Config) || !d.Creates() {
 		return
 	}
 	wanted := d.storages()
-	storages, _ := c.Client.View.Storages(ctx, c.Node) // The check of the storages reports an error.
+	storages, _ := c.Client.View.Storages(ctx, c.Node) // The storage check reports any error.
 	for _, storage := range storages {
 		if at, used := wanted[storage.Storage]; used && slices.Contains(withoutBase, storage.Type) {
 			d.Diags.AddAttributeError(at, fmt.Sprintf("Storage %s cannot hold a container template", storage.Storage),
@@ -162,8 +164,8 @@ func (a *containerApply) convert(ctx context.Context) error {
 	return a.Complete(ctx)
 }
 
-// prepareTemplateDeletion refuses to destroy a template that somebody has turned into a machine,
-// and keeps a successor from getting its id: its clones follow only another one.
+// prepareTemplateDeletion rejects destroying a template that was converted back to a container. It
+// also retires the VMID, because clones follow a new template only if its VMID differs.
 func prepareTemplateDeletion(ctx context.Context, d *guests.Deletion, guest proxmox.Guest) bool {
 	look, err := d.Client.Inspect(ctx, guest)
 	explain.AddError(d.Diags, "read "+kind.Describe(d.State), err)
@@ -189,10 +191,10 @@ func isLinked(d settings.Document) bool {
 	return settings.IsTrue(d.Values["linked_clone"]) && !guests.IsRestored(d)
 }
 
-// linkable are the types of storages on which a container's volume can be a linked clone.
+// linkable lists the storage types that support linked clones of container volumes.
 var linkable = []string{"lvmthin", proxmox.ZFS, "rbd", "btrfs"}
 
-// checkLinked refuses a linked clone that Proxmox VE cannot create where it is to be.
+// checkLinked rejects a linked clone that Proxmox VE cannot create on the planned node and storage.
 func (d *containerDraft) checkLinked(ctx context.Context, c *guests.Checker) {
 	refuse := func(reason string) {
 		d.Diags.AddAttributeError(settings.At("linked_clone"), fmt.Sprintf("Cannot create a linked clone of container %d", d.source.VMID), reason+", or remove linked_clone for a full copy.")
@@ -210,7 +212,7 @@ func (d *containerDraft) checkLinked(ctx context.Context, c *guests.Checker) {
 	for slot, mount := range d.source.Mounts() {
 		i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == mount.Storage() })
 		switch {
-		case i < 0: // The check of the clone reports it.
+		case i < 0: // checkClone reports it.
 		case !slices.Contains(linkable, storages[i].Type):
 			refuse(fmt.Sprintf("Its %s is on %s, of type %s. Put the template on LVM-thin, ZFS or Ceph", slot, mount.Storage(), storages[i].Type))
 		case isElsewhere(mount, configured[slot]):

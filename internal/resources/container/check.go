@@ -15,7 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// checkSettings checks what can be known without a call.
+// checkSettings runs the checks that need no API call.
 func (d *containerDraft) checkSettings() {
 	d.CheckTexts()
 	d.checkCloned()
@@ -68,7 +68,7 @@ func (d *containerDraft) checkMount(at path.Path, slot string, mount map[string]
 	}
 }
 
-// checkBackups warns of new data volumes that nobody decided about.
+// checkBackups warns about new mount points that do not set backup.
 func (d *containerDraft) checkBackups() {
 	var open []string
 	for slot, mount := range d.Elements("mount_points") {
@@ -83,8 +83,8 @@ func (d *containerDraft) checkBackups() {
 	}
 }
 
-// checkAddressed warns of a wait for an address that nobody gives a new container: PVE sets
-// up no interface then that has none, unless it leaves the container's own files alone.
+// checkAddressed warns if a new container waits for an address but configures none. PVE does not
+// bring up an interface without an address, unless the OS type is unmanaged.
 func (d *containerDraft) checkAddressed() {
 	if !d.Creates() || !guests.Waits(d.Plan) || d.Plan.Text("power") == guests.PowerStopped || d.Config.Values["network"].IsUnknown() || d.Plan.Text("os_type") == unmanagedOS {
 		return
@@ -102,7 +102,7 @@ func (d *containerDraft) checkAddressed() {
 			`Set network = { net0 = { ipv4 = { method = "dhcp" } } }, or leave wait_for out.`)
 }
 
-// checkOnce warns of what takes effect only when a container is made.
+// checkOnce warns about changes to settings that only apply at creation.
 func (d *containerDraft) checkOnce() {
 	if d.Creates() || d.Rebuilds || len(d.Replaces) > 0 || !d.Differs("ssh_keys") {
 		return
@@ -111,7 +111,7 @@ func (d *containerDraft) checkOnce() {
 		"Proxmox VE sets them only when a container is created or reinstalled. Change them inside it, or change reinstall.trigger.")
 }
 
-// checkTemplate checks that the template is there to be unpacked.
+// checkTemplate checks that the OS template exists.
 func (d *containerDraft) checkTemplate(ctx context.Context, c *guests.Checker) {
 	here := settings.At("template")
 	template := d.Config.Values["template"]
@@ -139,7 +139,7 @@ func (d *containerDraft) checkTemplate(ctx context.Context, c *guests.Checker) {
 	_, exists, err := c.Client.Storage.Volume(ctx, c.Node, volid)
 	switch {
 	case err != nil:
-		explain.AddAttributeError(d.Diags, here, "look for the template", err)
+		explain.AddAttributeError(d.Diags, here, "look up the template", err)
 	case !exists:
 		d.Diags.AddAttributeError(here, "There is no template "+volid, "Node "+c.Node+" does not have it. Download it with proxmox_image or pveam.")
 	}

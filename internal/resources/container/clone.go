@@ -14,15 +14,15 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// isClone reports whether a container is, or is to be, a clone of another one.
+// isClone reports whether a container is or will be a clone.
 func isClone(d settings.Document) bool { return !settings.IsNull(d.Values["clone_from"]) }
 
-// inherits reports whether a container has, or is to have, settings of another one: of the
-// one that it is cloned from, or of that in its backup.
+// inherits reports whether a container takes settings from a source: the container it is cloned
+// from, or its backup.
 func inherits(d settings.Document) bool { return isClone(d) || guests.IsRestored(d) }
 
-// clone clones the container. It is made beside its source, and migrated before its first
-// start where it is to be on another node.
+// clone clones the container on its source's node. If it is planned for another node, it is
+// migrated before its first start.
 func (a *containerApply) clone(ctx context.Context) error {
 	source, err := readSource(ctx, a.Client, a.Plan.Integer("clone_from"))
 	if err != nil {
@@ -39,8 +39,8 @@ func (a *containerApply) clone(ctx context.Context) error {
 	}))
 }
 
-// storageOfClone is the storage that a clone's volumes are copied to, "" for those of its
-// source's.
+// storageOfClone returns the storage that a clone's volumes are copied to, or "" for the source's
+// storages.
 func storageOfClone(config settings.Document, defaults tfbase.Defaults) string {
 	if isLinked(config) {
 		return ""
@@ -48,14 +48,15 @@ func storageOfClone(config settings.Document, defaults tfbase.Defaults) string {
 	return cmp.Or(settings.TextOf(settings.Fields(config.Values["root_volume"])["storage"]), defaults.Storage)
 }
 
-// readSource finds and reads a container that can be cloned: PVE copies none that runs.
+// readSource finds and reads a clone source. It rejects a running container, which PVE cannot
+// clone.
 func readSource(ctx context.Context, client *proxmox.Client, vmid int) (*guestconfig.Config, error) {
 	guest, listed, err := client.View.Guest(ctx, vmid)
 	switch {
 	case err != nil:
 		return nil, err
 	case !listed:
-		return nil, fmt.Errorf("there is no guest %d in the cluster, or the token may not see it, which takes VM.Audit on /vms/%d", vmid, vmid)
+		return nil, fmt.Errorf("there is no guest %d in the cluster, or the token cannot see it, which requires VM.Audit on /vms/%d", vmid, vmid)
 	case guest.Type != string(guestconfig.KindContainer):
 		return nil, fmt.Errorf("guest %d is a VM, not a container", vmid)
 	}

@@ -13,11 +13,11 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// planClone plans what the container is cloned from, which matters only when it is made.
+// planClone plans clone_from, which only matters at creation.
 func (d *containerDraft) planClone() {
 	const name = "clone_from"
 	config, state := d.Config.Values[name], d.State.Values[name]
-	// An unknown id is that of a template which this run creates, and so another one.
+	// An unknown VMID belongs to a template that this run creates, so it is a change.
 	follows := isClone(d.State) && !guests.IsRestored(d.State) && d.expectsTemplate(0)
 	switch {
 	case d.Creates(), settings.IsNull(config) && !settings.IsNull(d.Config.Values["template"]):
@@ -25,20 +25,21 @@ func (d *containerDraft) planClone() {
 	case settings.IsNull(config), d.Undecided(config) && !follows:
 	default:
 		d.Plan.Values[name] = config
-		// What is configured beside a backup was never used.
+		// A source that was configured alongside a backup was never used.
 		if d.knowsSource() && !guests.IsRestored(d.State) && !config.Equal(state) {
 			d.Replaces.Append(settings.At(name))
 		}
 	}
 }
 
-// knowsSource reports whether the state says what the container was made from, as it does
-// unless that was imported.
+// knowsSource reports whether the state records the container's source, which it does unless the
+// container was imported.
 func (d *containerDraft) knowsSource() bool {
 	return d.State.Text("template") != "" || isClone(d.State)
 }
 
-// checkCloned refuses beside clone_from what only a container has that is unpacked.
+// checkCloned rejects settings that conflict with cloning or restoring, because they need an OS
+// template.
 func (d *containerDraft) checkCloned() {
 	if settings.IsTrue(d.Config.Values["linked_clone"]) && d.Creates() && !isClone(d.Config) {
 		d.Diags.AddAttributeError(settings.At("linked_clone"), "A linked clone needs clone_from", "Set clone_from to a container template's vmid, or remove linked_clone.")
@@ -73,7 +74,7 @@ func (d *containerDraft) findSource(ctx context.Context) {
 		return
 	}
 	if d.expectsTemplate(vmid) {
-		return // It is checked when the template is there.
+		return // It is checked once the template exists.
 	}
 	source, err := readSource(ctx, d.Client, vmid)
 	if err != nil {
@@ -83,8 +84,7 @@ func (d *containerDraft) findSource(ctx context.Context) {
 	d.source, d.Has = source, kind.Everything(guests.Wanted(source))
 }
 
-// Device is what the container has at a slot, or a new one gets from its source, as PVE
-// writes it.
+// Device returns the device in a slot, in PVE's syntax. For a new container it is the source's.
 func (d *containerDraft) Device(slot string) string {
 	if d.source != nil {
 		return d.source.Get(slot)
@@ -92,15 +92,15 @@ func (d *containerDraft) Device(slot string) string {
 	return d.Draft.Device(slot)
 }
 
-// lacks reports whether a configured volume is a new one. Of a source that is not known yet
-// nobody can tell, and an interrupted reinstall has the kept ones in its holder.
+// lacks reports whether a configured volume would be new. It is false while the source is unknown,
+// and for kept volumes that an interrupted reinstall left in its holder.
 func (d *containerDraft) lacks(slot string) bool {
 	unseen := d.Creates() && inherits(d.Config) && d.source == nil
 	held := d.Unfinished() && slices.Contains(keptSlots(d.Plan), slot) && d.Applied.Has(volumeAt(slot))
 	return !unseen && !held && d.Device(slot) == ""
 }
 
-// checkBackup checks the backup that the container is made from.
+// checkBackup checks the backup that the container is restored from.
 func (d *containerDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 	backup := c.CheckBackup(ctx, storageOfClone(d.Config, d.Defaults))
 	if backup == nil {
@@ -125,8 +125,8 @@ func (d *containerDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 	c.WarnLacking(lacking)
 }
 
-// usesOfRestore are what a restore needs beside reading the backup. PVE 9 asks for Sys.Modify in
-// the task, when a container that this one replaces is gone already.
+// usesOfRestore returns the capabilities that a restore requires besides reading the backup. PVE 9
+// checks Sys.Modify only in the task, after the container being replaced was destroyed.
 func (d *containerDraft) usesOfRestore(ctx context.Context, c *guests.Checker) []tfbase.Use {
 	if d.source == nil || d.source.Get("unprivileged") == "1" {
 		return nil
@@ -140,7 +140,7 @@ func (d *containerDraft) usesOfRestore(ctx context.Context, c *guests.Checker) [
 	}}
 }
 
-// checkClone checks where a clone is to be, and says in the plan where it is migrated.
+// checkClone checks a clone's node and storages, and warns if it will be migrated.
 func (d *containerDraft) checkClone(ctx context.Context, c *guests.Checker) {
 	if d.source == nil {
 		return
@@ -153,7 +153,7 @@ func (d *containerDraft) checkClone(ctx context.Context, c *guests.Checker) {
 		return
 	}
 	if !tfbase.CheckNode(ctx, c.Client, c.Node, settings.At("node"), d.Diags) {
-		c.Node = "" // Nothing else can be asked of it.
+		c.Node = "" // Skip further checks on this node.
 		return
 	}
 	storages, err := c.Client.View.Storages(ctx, c.Node)
@@ -167,7 +167,7 @@ func (d *containerDraft) checkClone(ctx context.Context, c *guests.Checker) {
 		_, refusal = copies(mounts, storages)
 	}
 	if refusal != "" {
-		d.Diags.AddAttributeError(settings.At("clone_from"), fmt.Sprintf("Container %d cannot be cloned to %s", d.source.VMID, c.Node), "PVE would refuse it: "+refusal+".")
+		d.Diags.AddAttributeError(settings.At("clone_from"), fmt.Sprintf("Container %d cannot be cloned to %s", d.source.VMID, c.Node), "PVE would reject it: "+refusal+".")
 		return
 	}
 	if isLinked(d.Config) {
@@ -187,7 +187,7 @@ func (d *containerDraft) checkClone(ctx context.Context, c *guests.Checker) {
 	}
 }
 
-// usesOfClone are what a clone takes besides.
+// usesOfClone returns the additional capabilities that cloning requires.
 func (d *containerDraft) usesOfClone() []tfbase.Use {
 	uses := []tfbase.Use{{Capability: "container.clone", Action: "clone the container"}}
 	if d.source != nil {

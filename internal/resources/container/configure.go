@@ -21,9 +21,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// configure brings the container to its node, its volumes to their size and storage, and
-// writes the configuration: in this order, since a volume's size is part of what is
-// written.
+// configure moves the container to its node, grows and moves its volumes, and then writes the
+// configuration. The order matters, because a volume's size is part of what is written.
 func (a *containerApply) configure(ctx context.Context) error {
 	config, err := a.Reach(ctx, "")
 	if err != nil {
@@ -45,7 +44,7 @@ func (a *containerApply) configure(ctx context.Context) error {
 	return nil
 }
 
-// ofVolumes is an attribute of each configured volume, by slot.
+// ofVolumes returns one attribute of each configured volume, by slot.
 func ofVolumes(d settings.Document, name string) map[string]attr.Value {
 	values := map[string]attr.Value{rootSlot: settings.Fields(d.Values["root_volume"])[name]}
 	for slot, mount := range settings.Entries(d.Values["mount_points"]) {
@@ -54,13 +53,13 @@ func ofVolumes(d settings.Document, name string) map[string]attr.Value {
 	return values
 }
 
-// firstSettings are the configuration keys of a container that is to be made: what is
-// configured, and of one that is made anew what it had besides, such as the addresses of
-// its interfaces. PVE's defaults are written only where they are configured.
+// firstSettings returns the configuration keys for creating a container: the configured ones and,
+// in a reinstall, the others that it had, such as its interfaces' addresses. PVE's defaults are
+// written only if they are configured.
 func (a *containerApply) firstSettings(had map[string]string) (map[string]string, error) {
 	w := &settings.Writer{Real: map[string]string{}, Now: map[string]string{}, Create: func(g *settings.Group, slot string, planned attr.Value) (string, error) {
 		if a.State.Exists() && slices.Contains(keptSlots(a.Plan), slot) {
-			return "", nil // The reinstall brings its volume back.
+			return "", nil // The reinstall moves its volume back.
 		}
 		return a.newDevice(g, slot, settings.Fields(planned))
 	}}
@@ -70,7 +69,7 @@ func (a *containerApply) firstSettings(had map[string]string) (map[string]string
 		had = maps.Clone(had)
 		maps.DeleteFunc(had, func(key, _ string) bool {
 			_, stays := mounts[key]
-			return otherVolumes.Has(key) && !stays || key == "ostype" || key == "arch" // Those are the new template's.
+			return otherVolumes.Has(key) && !stays || key == "ostype" || key == "arch" // These come from the new template.
 		})
 		planned = settings.Planner{Applied: a.Applied, Whole: true}.Object(table, path.Empty(), config, kind.Everything(had))
 		w.Applied = settings.Applied{}
@@ -93,8 +92,7 @@ func (a *containerApply) firstSettings(had map[string]string) (map[string]string
 	return values, nil
 }
 
-// compare says what to change in a container's configuration, all at once. The
-// marker stays as it is.
+// compare returns all changes to a container's configuration as one update. The marker is kept.
 func (a *containerApply) compare(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 	w, err := a.Writer(config, a.newDevice)
 	if err == nil {
@@ -107,7 +105,7 @@ func (a *containerApply) compare(config *guestconfig.Config) (proxmox.ConfigUpda
 	return a.ConfigUpdate(w, config, marker)
 }
 
-// newDevice is the first value of a slot that the container lacks.
+// newDevice returns the initial value of a slot that the container lacks.
 func (a *containerApply) newDevice(g *settings.Group, slot string, planned map[string]attr.Value) (string, error) {
 	switch g {
 	case rootGroup, mountGroup:
@@ -118,11 +116,11 @@ func (a *containerApply) newDevice(g *settings.Group, slot string, planned map[s
 	return "", nil
 }
 
-// defaultRootGiB is the size that PVE gives a root volume.
+// defaultRootGiB is PVE's default size for a root volume.
 const defaultRootGiB = 4
 
-// newVolume asks for a new volume, which PVE takes as "storage:size" with the size
-// in GiB, or names one that there is.
+// newVolume returns the value that allocates a new volume, "storage:size" with the size in GiB, or
+// that names an existing one.
 func (a *containerApply) newVolume(slot string, planned map[string]attr.Value) (string, error) {
 	given := settings.Fields(settings.Entries(a.Config.Values["mount_points"])[slot])["volume"]
 	if settings.IsKnown(given) {
@@ -142,7 +140,8 @@ func (a *containerApply) newVolume(slot string, planned map[string]attr.Value) (
 	return "", fmt.Errorf("there is no volume %s, and a new one needs size_gib", slot)
 }
 
-// newInterface names a new interface and finds its bridge.
+// newInterface returns the initial value of an interface, with the default name and bridge if
+// needed.
 func (a *containerApply) newInterface(slot string, planned map[string]attr.Value) (string, error) {
 	value := ""
 	if settings.TextOf(planned["name"]) == "" {
@@ -157,8 +156,8 @@ func (a *containerApply) newInterface(slot string, planned map[string]attr.Value
 	return settings.Prop{Name: "bridge"}.Put(value, a.Defaults.Bridge)
 }
 
-// destroyVolumes removes volumes whose mount points went, where they are to go with
-// them: PVE keeps such a volume as unusedN, and removes it when that is deleted.
+// destroyVolumes destroys the volumes of removed mount points that have on_removal = "destroy". PVE
+// keeps such a volume as unusedN, and destroys it when that key is deleted.
 func (a *containerApply) destroyVolumes(ctx context.Context) error {
 	held, devices := settings.Entries(a.State.Values["mount_points"]), settings.Entries(a.State.Values["devices"])
 	var gone []string

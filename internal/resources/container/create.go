@@ -15,8 +15,9 @@ import (
 // containerApply is the apply of a container.
 type containerApply struct{ *guests.Apply }
 
-// Create unpacks the container from its template, clones it or restores it, configures and starts it,
-// and waits for what wait_for names. What was made is in the state even where that fails.
+// Create unpacks the container from its template, clones it or restores it; configures and starts
+// it; and waits according to wait_for. A container that was created is saved in the state even if a
+// later step fails.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	begun := r.of(req.Plan.Raw).BeginCreate(ctx, req, resp)
 	if begun == nil {
@@ -41,7 +42,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	}
 }
 
-// unpack makes the container from its template.
+// unpack creates the container from its template.
 func (a *containerApply) unpack(ctx context.Context) error {
 	spec, err := a.containerSpec(ctx, nil)
 	if err != nil {
@@ -51,7 +52,8 @@ func (a *containerApply) unpack(ctx context.Context) error {
 	return a.Take(lifecycle.CreateContainer(ctx, a.Client, spec))
 }
 
-// containerSpec says what to make; had is what the container had that is made anew.
+// containerSpec describes the container to create. In a reinstall, had is its previous
+// configuration.
 func (a *containerApply) containerSpec(ctx context.Context, had map[string]string) (lifecycle.ContainerSpec, error) {
 	node := a.Plan.Text("node")
 	if node == "" {
@@ -61,8 +63,8 @@ func (a *containerApply) containerSpec(ctx context.Context, had map[string]strin
 	if err != nil {
 		return lifecycle.ContainerSpec{}, err
 	}
-	// PVE would unpack the template into another guest's volume: the next write mounts those, and
-	// with that protects the container.
+	// PVE would unpack the template into another guest's volume. The next write mounts those
+	// volumes, and only then sets protection.
 	for slot, volume := range ofVolumes(a.Config, "volume") {
 		if codec.IsForeign(settings.TextOf(volume), a.Plan.Integer("vmid")) {
 			delete(values, slot)
@@ -80,8 +82,7 @@ func (a *containerApply) containerSpec(ctx context.Context, had map[string]strin
 	}, nil
 }
 
-// finish configures and starts a new container, waits as configured, and then says in
-// its marker that it is finished.
+// finish configures and starts a new container, waits as configured, and then marks it as finished.
 func (a *containerApply) finish(ctx context.Context) error {
 	if err := a.configure(ctx); err != nil {
 		return err
@@ -98,7 +99,7 @@ func (a *containerApply) finish(ctx context.Context) error {
 	return a.Complete(ctx)
 }
 
-// wait waits for the container's addresses, where wait_for names them and it was started.
+// wait waits for the container's addresses if wait_for is set and the apply started it.
 func (a *containerApply) wait(ctx context.Context) error {
 	if !guests.Waits(a.Plan) || !a.Started || a.Status() != guests.PowerRunning {
 		return nil

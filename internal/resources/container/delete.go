@@ -11,8 +11,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// Delete destroys the container, and then what holds volumes of one whose reinstallation
-// was not finished. It succeeds where the container is already gone.
+// Delete destroys the container, and then the holders left by an unfinished reinstall. It succeeds
+// if the container is already gone.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	ctx, d, cancel := r.of(req.State.Raw).BeginDelete(ctx, req, resp)
 	defer cancel()
@@ -29,7 +29,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	}
 }
 
-// destroyHolders destroys the containers that hold volumes of another.
+// destroyHolders destroys the containers that hold volumes of guest.
 func destroyHolders(ctx context.Context, client *proxmox.Client, guest proxmox.Guest) error {
 	holders, err := lifecycle.Holders(ctx, client, guest)
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
-// ImportState finds the container that is to be imported, or the template of an id in the
-// provider's template_range. The read that follows fills its state.
+// ImportState finds the container to import, or the template if the VMID is in the provider's
+// template_range. The read that follows fills in its state.
 func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	id, adopts := strings.CutPrefix(req.ID, "adopt:")
 	vmid, _ := strconv.Atoi(path.Base(id))

@@ -13,8 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// checkMove refuses a move to another node that cannot be, and says in the plan what
-// moves.
+// checkMove rejects an impossible migration, and otherwise announces it in a warning.
 func (d *containerDraft) checkMove(ctx context.Context, c *guests.Checker) bool {
 	if !c.CanMigrate(ctx) {
 		return false
@@ -23,8 +22,8 @@ func (d *containerDraft) checkMove(ctx context.Context, c *guests.Checker) bool 
 	return c.CheckMove(ctx, how, refusal, err)
 }
 
-// askMove looks at the storages of the node that the container is to move to:
-// only PVE 9 could be asked, and it does not tell of them.
+// askMove checks the storages of the target node itself: only PVE 9 has a migration precondition
+// call for containers, and it does not cover storages.
 func (d *containerDraft) askMove(ctx context.Context, c *guests.Checker) (how, refusal string, err error) {
 	target := d.Plan.Text("node")
 	storages, err := c.Client.View.Storages(ctx, target)
@@ -60,12 +59,12 @@ func isSharedBind(mount codec.Mount) bool {
 	return shared && !mount.IsVolume()
 }
 
-// migratable are the types of local storages from which PVE migrates a container's volume, and
-// whether its snapshots go along.
+// migratable maps the local storage types from which PVE can migrate a container's volume to
+// whether its snapshots migrate too.
 var migratable = map[string]bool{"dir": false, "lvm": false, "lvmthin": false, proxmox.ZFS: true, "btrfs": true}
 
-// stuckVolume says why a volume on a local storage cannot migrate, "" if all can. PVE finds
-// that out only after it has shut the container down.
+// stuckVolume returns why a volume on a local storage cannot migrate, or "" if all can. PVE detects
+// that only after it has shut the container down.
 func (d *containerDraft) stuckVolume(ctx context.Context, c *guests.Checker, mounts map[string]codec.Mount, storages []proxmox.NodeStorage) (string, error) {
 	vmid := d.State.Integer("vmid")
 	snapshots, err := c.Client.Containers.SnapshotsByVolume(ctx, d.State.Text("node"), vmid)
@@ -75,7 +74,7 @@ func (d *containerDraft) stuckVolume(ctx context.Context, c *guests.Checker, mou
 	volids := slices.Collect(maps.Keys(snapshots))
 	effects := d.effects()
 	for slot, mount := range mounts {
-		if !d.Rebuilds || effects[slot] == volumeKept { // A reinstall comes first.
+		if !d.Rebuilds || effects[slot] == volumeKept { // The reinstall runs first.
 			volids = append(volids, mount.Volume)
 		}
 	}
@@ -93,31 +92,31 @@ func (d *containerDraft) stuckVolume(ctx context.Context, c *guests.Checker, mou
 		case codec.IsForeign(volid, vmid):
 			return fmt.Sprintf("%s belongs to VMID %d and is on a local storage; detach it first", volid, codec.VolumeOwner(volid)), nil
 		case !migrates:
-			return fmt.Sprintf("Proxmox VE migrates no volume of a local storage of type %s; move %s to another storage first", storages[i].Type, volid), nil
+			return fmt.Sprintf("Proxmox VE cannot migrate a volume on a local storage of type %s; move %s to another storage first", storages[i].Type, volid), nil
 		case linkedVolume.MatchString(volid):
 			return volid + " is a linked clone on a local storage; move it to another storage first", nil
 		case len(held) > 0 && !withSnapshots:
-			return fmt.Sprintf("Proxmox VE migrates no snapshots on a storage of type %s; delete %s first", storages[i].Type, strings.Join(held, ", ")), nil
+			return fmt.Sprintf("Proxmox VE cannot migrate snapshots on a storage of type %s; delete %s first", storages[i].Type, strings.Join(held, ", ")), nil
 		}
 	}
 	return "", nil
 }
 
-// linkedVolume matches a volume id that names a template's volume before its own.
+// linkedVolume matches the volume ID of a linked clone, which starts with the template's volume.
 var linkedVolume = regexp.MustCompile(`[:/]base(vol)?-\d+-[^/]+/`)
 
-// binds names a folder or device of its node that a container has mounted, "" for none.
+// binds describes the container's first bind mount or device, or returns "".
 func binds(mounts map[string]codec.Mount) string {
 	for _, slot := range slices.Sorted(maps.Keys(mounts)) {
 		if mount := mounts[slot]; !mount.IsVolume() {
-			return fmt.Sprintf("%s is %s of its node", slot, mount.Volume)
+			return fmt.Sprintf("%s is the path %s on its node", slot, mount.Volume)
 		}
 	}
 	return ""
 }
 
-// copies are the volumes that are copied when a container goes to a node with these
-// storages, or what speaks against that.
+// copies returns the volumes that are copied when a container moves to a node with these storages,
+// or why it cannot move.
 func copies(mounts map[string]codec.Mount, storages []proxmox.NodeStorage) (copied []string, refusal string) {
 	for _, slot := range slices.Sorted(maps.Keys(mounts)) {
 		mount := mounts[slot]

@@ -15,7 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// volumeAt is where a volume is configured.
+// volumeAt returns the attribute path of a volume.
 func volumeAt(slot string) path.Path {
 	if slot == rootSlot {
 		return settings.At("root_volume")
@@ -23,7 +23,7 @@ func volumeAt(slot string) path.Path {
 	return settings.At("mount_points").AtMapKey(slot)
 }
 
-// isElsewhere reports whether a volume is on another storage than is configured.
+// isElsewhere reports whether a volume is on a different storage than configured.
 func isElsewhere(volume codec.Mount, storage attr.Value) bool {
 	return settings.IsKnown(storage) && volume.Storage() != "" && volume.Storage() != settings.TextOf(storage)
 }
@@ -33,7 +33,7 @@ func (d *containerDraft) leaves(slot string) bool {
 	return isElsewhere(codec.ParseMount(d.Device(slot)), ofVolumes(d.Config, "storage")[slot])
 }
 
-// moves are the slots whose volumes the update moves, with the attribute that asks for it.
+// moves maps the slots whose volumes the update moves to the attribute that requests the move.
 func (d *containerDraft) moves() map[string]path.Path {
 	moves := map[string]path.Path{}
 	for slot := range ofVolumes(d.Config, "storage") {
@@ -49,8 +49,8 @@ func (d *containerDraft) keepsVolume(slot string) bool {
 	return !d.Rebuilds || d.effects()[slot] == volumeKept
 }
 
-// stopsToMove reports whether the update stops a container that runs and starts it again,
-// since PVE moves no volume while it runs.
+// stopsToMove reports whether the update stops and restarts a running container, because PVE cannot
+// move its volumes while it runs.
 func stopsToMove(config, plan, state settings.Document) bool {
 	devices := settings.Entries(state.Values["devices"])
 	for slot, storage := range ofVolumes(config, "storage") {
@@ -61,7 +61,7 @@ func stopsToMove(config, plan, state settings.Document) bool {
 	return false
 }
 
-// planStop says that the container is stopped while its volumes move.
+// planStop warns that the container is stopped while its volumes move.
 func (d *containerDraft) planStop() {
 	if d.Rebuilds || len(d.Replaces) > 0 || !stopsToMove(d.Config, d.Plan, d.State) {
 		return
@@ -71,8 +71,8 @@ func (d *containerDraft) planStop() {
 		"Proxmox VE cannot move a volume of a running container. It is shut down for the move, and started again.")
 }
 
-// checkMoves refuses to move volumes of other guests, those that are named by their id, and
-// those of a container that is to go on running.
+// checkMoves rejects moving volumes that belong to other guests or are configured by ID, and moves
+// in a container that must keep running.
 func (d *containerDraft) checkMoves() {
 	if d.Creates() || len(d.Replaces) > 0 {
 		return
@@ -99,7 +99,7 @@ func (d *containerDraft) checkMoves() {
 	}
 }
 
-// moveVolumes brings volumes to the storages that are configured.
+// moveVolumes moves volumes to their configured storages.
 func (a *containerApply) moveVolumes(ctx context.Context, config *guestconfig.Config) error {
 	storages := ofVolumes(a.Config, "storage")
 	for _, slot := range slices.Sorted(maps.Keys(storages)) {
@@ -113,8 +113,8 @@ func (a *containerApply) moveVolumes(ctx context.Context, config *guestconfig.Co
 	return nil
 }
 
-// checkReplicatedBinds refuses a bind mount or a device in a replicated container unless it has
-// replicate = false: PVE would fail the whole job.
+// checkReplicatedBinds rejects a bind mount or a device in a replicated container unless it has
+// replicate = false, because PVE would fail the whole job.
 func (d *containerDraft) checkReplicatedBinds(ctx context.Context, c *guests.Checker) {
 	if !d.Creates() && !d.Differs("mount_points", "replication") {
 		return
@@ -125,7 +125,7 @@ func (d *containerDraft) checkReplicatedBinds(ctx context.Context, c *guests.Che
 		if !isHostPath(settings.TextOf(mount["volume"])) || leftOut {
 			continue
 		}
-		targets, _ := c.ReplicationTargets(ctx) // PVE refuses what cannot be checked here.
+		targets, _ := c.ReplicationTargets(ctx) // On error, the check is left to PVE.
 		if len(settings.Entries(d.Config.Values["replication"])) > 0 || len(targets) > len(settings.Entries(d.State.Values["replication"])) {
 			d.Diags.AddAttributeError(volumeAt(slot).AtName("replicate"), "Cannot replicate "+slot+": it is a bind mount or a device",
 				"Proxmox VE would fail the container's whole replication job. Set replicate = false for it.")

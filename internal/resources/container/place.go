@@ -8,26 +8,26 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// lasting is a key that PVE does not delete: it returns to a value.
+// lasting is a key that PVE cannot delete, so it is reset to value instead.
 type lasting struct{ value string }
 
-// Get finds the setting's text.
+// Get returns the setting's text.
 func (lasting) Get(value string) (string, bool) { return settings.Whole{}.Get(value) }
 
-// Put changes it.
+// Put replaces the value.
 func (lasting) Put(_, text string) (string, error) { return text, nil }
 
-// Drop returns to the default.
+// Drop returns the default.
 func (l lasting) Drop(string) (string, error) { return l.value, nil }
 
-// Properties are none: it is the whole value.
+// Properties returns nil, because the setting is the whole value.
 func (lasting) Properties() []string { return nil }
 
-// volumeStorage is the storage that holds a volume. It is read only: a volume is
-// not moved by writing another storage into the configuration.
+// volumeStorage is a volume's storage. It is read-only: writing another storage into the
+// configuration does not move a volume.
 type volumeStorage struct{}
 
-// Get finds the storage's name.
+// Get returns the storage's name.
 func (volumeStorage) Get(value string) (string, bool) {
 	storage := codec.ParseMount(value).Storage()
 	return storage, storage != ""
@@ -39,13 +39,13 @@ func (volumeStorage) Put(value, _ string) (string, error) { return value, nil }
 // Drop changes nothing.
 func (volumeStorage) Drop(value string) (string, error) { return value, nil }
 
-// Properties are the volume, which begins with the storage.
+// Properties returns the volume property, which starts with the storage.
 func (volumeStorage) Properties() []string { return []string{"volume"} }
 
 // inBackup is whether backups include a mount point, as PVE decides it.
 type inBackup struct{}
 
-// Get tells it in PVE's spelling.
+// Get returns "1" or "0".
 func (inBackup) Get(value string) (string, bool) {
 	mount := codec.ParseMount(value)
 	if mount.IsVolume() && mount.Backup != nil && *mount.Backup {
@@ -60,13 +60,13 @@ func (inBackup) Put(value, _ string) (string, error) { return value, nil }
 // Drop changes nothing.
 func (inBackup) Drop(value string) (string, error) { return value, nil }
 
-// Properties are none: it follows from what PVE has.
+// Properties is empty, because the value is derived.
 func (inBackup) Properties() []string { return []string{} }
 
-// always is what is true of every value there is.
+// always is a flag that is true for every existing value.
 type always struct{}
 
-// Get is true.
+// Get returns "1".
 func (always) Get(value string) (string, bool) { return "1", value != "" }
 
 // Put changes nothing.
@@ -75,10 +75,10 @@ func (always) Put(value, _ string) (string, error) { return value, nil }
 // Drop changes nothing.
 func (always) Drop(value string) (string, error) { return value, nil }
 
-// Properties are none: it follows from what PVE has.
+// Properties is empty, because the value is derived.
 func (always) Properties() []string { return []string{} }
 
-// nulList is how PVE writes variables of the environment.
+// nulList is how PVE writes environment variables.
 var nulList = settings.ListSpelling{
 	Split: func(text string) ([]string, error) {
 		items := strings.FieldsFunc(text, func(r rune) bool { return r == 0 })
@@ -87,6 +87,6 @@ var nulList = settings.ListSpelling{
 	},
 	Join:   func(items []string) string { return strings.Join(items, "\x00") },
 	Stored: rawLine,
-	// PVE trims the lines that hold them.
+	// PVE trims the lines that contain them.
 	Fold: strings.TrimSpace,
 }

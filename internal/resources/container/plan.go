@@ -18,16 +18,16 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// containerDraft is the plan of a container being made.
+// containerDraft is a container's plan under construction.
 type containerDraft struct {
 	*guests.Draft
-	// source is the one that a new container is cloned from, or the one in its backup; nil
-	// where there is none, or it is not known.
+	// source is the configuration of the container that a new one is cloned or restored from. It is
+	// nil if there is none, or it is unknown.
 	source *guestconfig.Config
 }
 
-// ModifyPlan decides what the plan holds, and checks everything that can be
-// known before anything is changed. A plan that changes nothing makes no call.
+// ModifyPlan builds the plan, and checks everything that can be checked before the apply. A plan
+// without changes makes no API call.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	r = r.of(req.State.Raw, req.Config.Raw)
 	ctx, begun, cancel := r.BeginPlan(ctx, req, resp)
@@ -57,7 +57,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	d.Save(ctx, resp)
 }
 
-// fill fills the plan.
+// fill computes the planned values.
 func (d *containerDraft) fill(ctx context.Context) {
 	d.PlanPlace()
 	for name := range neverAttributes() {
@@ -74,7 +74,7 @@ func (d *containerDraft) fill(ctx context.Context) {
 	d.PlanSettings()
 	d.planTemplate()
 	if d.Creates() {
-		d.Plan.Values["reinstallation"] = types.MapNull(types.StringType) // It never was.
+		d.Plan.Values["reinstallation"] = types.MapNull(types.StringType) // It has never been reinstalled.
 		if !isClone(d.Config) || guests.IsRestored(d.Config) {
 			d.PlanAllowedNode()
 		}
@@ -88,7 +88,7 @@ func (d *containerDraft) fill(ctx context.Context) {
 	d.PlanApplied(ctx)
 }
 
-// check asks the cluster what the plan stands on.
+// check checks the plan's prerequisites against the cluster.
 func (d *containerDraft) check(ctx context.Context, c *guests.Checker) {
 	stands := d.checkOwnership(ctx, c)
 	c.CheckValues(ctx)
@@ -100,8 +100,8 @@ func (d *containerDraft) check(ctx context.Context, c *guests.Checker) {
 	d.checkTemplateStorages(ctx, c)
 }
 
-// checkOwnership checks what the container is made from, or what becomes of the one that
-// there is. It reports whether anything else can be asked.
+// checkOwnership checks the source of a new container, or the planned operations on an existing
+// one. It reports whether further checks are possible.
 func (d *containerDraft) checkOwnership(ctx context.Context, c *guests.Checker) bool {
 	if d.Creates() {
 		if !c.CheckNew(ctx) {
@@ -123,7 +123,7 @@ func (d *containerDraft) checkOwnership(ctx context.Context, c *guests.Checker) 
 	c.CheckMembership(ctx)
 	c.RejectSnapshotted(ctx, d.moves())
 	if d.Rebuilds {
-		// It happens where the container is; if that is to move, it does so afterwards.
+		// The reinstall runs on the current node; any migration follows it.
 		c.Node = d.State.Text("node")
 		d.checkTemplate(ctx, c)
 		d.checkReinstall(ctx, c)
@@ -131,8 +131,7 @@ func (d *containerDraft) checkOwnership(ctx context.Context, c *guests.Checker) 
 	return true
 }
 
-// planPrivilege plans whether the container is privileged, which makes another one when
-// it changes.
+// planPrivilege plans unprivileged. Changing it forces replacement.
 func (d *containerDraft) planPrivilege() {
 	config := d.Config.Values["unprivileged"]
 	if !d.Creates() && (settings.IsNull(config) || d.Undecided(config)) {
@@ -144,13 +143,13 @@ func (d *containerDraft) planPrivilege() {
 	}
 }
 
-// isUnprivileged reports whether a container is unprivileged, as one is by default.
+// isUnprivileged reports whether a container is unprivileged, which is the default.
 func isUnprivileged(d settings.Document) bool {
 	value := d.Values["unprivileged"]
 	return settings.IsNull(value) || settings.IsTrue(value)
 }
 
-// planTemplate plans the template, and what a changed one means.
+// planTemplate plans the template, and the replacement or reinstall that a change causes.
 func (d *containerDraft) planTemplate() {
 	config, state := d.Config.Values["template"], d.State.Values["template"]
 	switch {
@@ -184,7 +183,7 @@ func (d *containerDraft) planTemplate() {
 	}
 }
 
-// planUnknownTemplate plans a template that is known after apply. A reinstall is an update, which
+// planUnknownTemplate plans a template that is unknown until apply. A reinstall is an update, so it
 // can be decided then; a replacement cannot.
 func (d *containerDraft) planUnknownTemplate() {
 	switch {
@@ -198,21 +197,21 @@ func (d *containerDraft) planUnknownTemplate() {
 	}
 }
 
-// triggered reports whether the text that asks for a reinstallation has changed. One
-// that comes with "reinstall" itself, as after an import, asks for none.
+// triggered reports whether reinstall.trigger has changed. A trigger that is added together with
+// "reinstall" itself, as after an import, does not count.
 func triggered(plan, state settings.Document) bool {
 	want := settings.Fields(plan.Values["reinstall"])["trigger"]
 	had := settings.Fields(state.Values["reinstall"])["trigger"]
 	return settings.IsKnown(want) && had != nil && !want.Equal(had)
 }
 
-// mayTrigger reports whether a trigger that is not known yet may ask for it.
+// mayTrigger reports whether an unknown trigger may cause a reinstall.
 func (d *containerDraft) mayTrigger() bool {
 	want := settings.Fields(d.Plan.Values["reinstall"])["trigger"]
 	return want != nil && want.IsUnknown() && !settings.IsNull(d.State.Values["reinstall"])
 }
 
-// noteTrigger says that a trigger does nothing yet.
+// noteTrigger warns that a newly added trigger has no effect yet.
 func (d *containerDraft) noteTrigger() {
 	want := settings.Fields(d.Plan.Values["reinstall"])["trigger"]
 	if settings.IsKnown(want) && settings.IsNull(d.State.Values["reinstall"]) {
@@ -221,8 +220,8 @@ func (d *containerDraft) noteTrigger() {
 	}
 }
 
-// planVolumes makes known after apply what the end of a reinstallation brings, and
-// the ids of volumes that move.
+// planVolumes marks as unknown the results of finishing a reinstall, and the IDs of volumes that
+// move.
 func (d *containerDraft) planVolumes() {
 	switch {
 	case d.Unfinished():
@@ -234,7 +233,7 @@ func (d *containerDraft) planVolumes() {
 	}
 }
 
-// scope names the template's storage.
+// scope returns the privilege scope with the template's storage.
 func (d *containerDraft) scope() privileges.Scope {
 	storage, _, err := codec.SplitVolID(d.Plan.Text("template"))
 	if err != nil {
@@ -243,8 +242,7 @@ func (d *containerDraft) scope() privileges.Scope {
 	return privileges.Scope{"vztmpl": {storage}}
 }
 
-// storages are the storages that the plan makes volumes on, with the attribute
-// that names each.
+// storages maps each storage that the plan creates volumes on to the attribute that names it.
 func (d *containerDraft) storages() map[string]path.Path {
 	wanted := map[string]path.Path{}
 	want := func(at path.Path, slot string, volume map[string]attr.Value) {
@@ -267,7 +265,7 @@ func (d *containerDraft) storages() map[string]path.Path {
 	return wanted
 }
 
-// uses are what the token needs beside creating a container.
+// uses returns the capabilities that the plan requires besides creating a container.
 func (d *containerDraft) uses(ctx context.Context, c *guests.Checker) []tfbase.Use {
 	var uses []tfbase.Use
 	switch {

@@ -13,8 +13,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// Read refreshes the state. A container that is gone leaves it, unless another one holds
-// volumes of it; one that cannot be read right now stays in it as it was.
+// Read refreshes the state. A deleted container is removed from it, unless a holder has its
+// volumes. One that cannot be read right now keeps its prior state.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	ctx, f, cancel := r.of(req.State.Raw).BeginRead(ctx, req, resp)
 	defer cancel()
@@ -27,7 +27,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 	state := f.Read(ctx)
 	if f.Importing {
-		// The empty text stands for the template that PVE does not name.
+		// The empty string stands for the template, which PVE does not record.
 		state.Values["template"] = types.StringValue("")
 	}
 	if unprivileged := f.Look.Config.Get("unprivileged") == "1"; !unprivileged || !settings.IsNull(state.Values["unprivileged"]) {
@@ -39,8 +39,8 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	f.Save(ctx, state)
 }
 
-// isHeld reports whether another container seems to hold volumes of this one, so that
-// its reinstallation is to be finished.
+// isHeld reports whether a holder appears to have volumes of this container, so that its reinstall
+// must be finished.
 func isHeld(ctx context.Context, f *guests.Refresh) bool {
 	guest := f.Guest
 	guest.Node = f.Look.Node
@@ -48,12 +48,12 @@ func isHeld(ctx context.Context, f *guests.Refresh) bool {
 	if err != nil || !named {
 		return false
 	}
-	holders, _ := lifecycle.Holders(ctx, f.Client, guest) // Another node that is down fails no refresh.
+	holders, _ := lifecycle.Holders(ctx, f.Client, guest) // Another node being down must not fail the refresh.
 	return len(holders) > 0
 }
 
-// readGone lets a container that is gone leave the state, unless another one holds
-// volumes of it: then a reinstallation was not finished.
+// readGone removes a deleted container from the state, unless a holder has its volumes, which means
+// that a reinstall was not finished.
 func readGone(ctx context.Context, f *guests.Refresh, resp *resource.ReadResponse) {
 	holders, err := lifecycle.Holders(ctx, f.Client, f.Guest)
 	switch {

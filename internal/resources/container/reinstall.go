@@ -16,8 +16,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// sourceOf is the word in the marker of a container that is being made: what it is
-// made from. A changed trigger is another source.
+// sourceOf returns the source field for the marker of a container that is being created: a hash of
+// its template and reinstall trigger.
 func sourceOf(d settings.Document) string {
 	trigger := settings.TextOf(settings.Fields(d.Values["reinstall"])["trigger"])
 	sum := sha256.Sum256([]byte(d.Text("template") + "\x00" + trigger))
@@ -25,7 +25,7 @@ func sourceOf(d settings.Document) string {
 	return hex.EncodeToString(sum[:enough])
 }
 
-// keptSlots are the mount points that a reinstallation keeps, sorted.
+// keptSlots returns the sorted mount points that a reinstall keeps.
 func keptSlots(d settings.Document) []string {
 	return settings.ItemsOf(settings.Fields(d.Values["reinstall"])["keep"])
 }
@@ -35,7 +35,7 @@ func withConfigured(known []string, config, plan settings.Document) []string {
 	return append(slots, keptSlots(plan)...)
 }
 
-// reinstall rebuilds the container, or goes on with what an earlier run began.
+// reinstall rebuilds the container, or resumes a reinstall that an earlier run started.
 func (a *containerApply) reinstall(ctx context.Context) error {
 	had, err := a.had(ctx)
 	if err != nil {
@@ -69,8 +69,8 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 	return a.finish(ctx)
 }
 
-// had is the configuration of a container that is to be made anew, by key. Of one that
-// an interrupted run has destroyed, the container that holds its volumes knows it.
+// had returns the configuration of the container before the reinstall, by key. If an interrupted
+// run has already destroyed it, the configuration comes from its holder.
 func (a *containerApply) had(ctx context.Context) (map[string]string, error) {
 	look, err := a.Client.Inspect(ctx, a.Guest)
 	if err != nil {
@@ -91,7 +91,7 @@ func (a *containerApply) had(ctx context.Context) (map[string]string, error) {
 // checkRawLines refuses to destroy a container with raw lxc.* lines.
 func (a *containerApply) checkRawLines(ctx context.Context, config *guestconfig.Config) error {
 	if marker, _ := config.Marker(); marker.Creating && marker.Source == sourceOf(a.Plan) {
-		return nil // It is the new container already.
+		return nil // This is already the new container.
 	}
 	keys, err := a.Client.Containers.RawKeys(ctx, config.Node, config.VMID)
 	if lost := slices.DeleteFunc(keys, isFromImage); err == nil && len(lost) > 0 {
@@ -110,5 +110,5 @@ func rawRemedy(vmid int) string {
 		"and add them again before the container starts", vmid)
 }
 
-// errNoNode says that nothing tells where to make a container.
+// errNoNode reports that no node is configured for a new container.
 var errNoNode = errors.New("no node is configured: set node, or the provider's defaults.node")

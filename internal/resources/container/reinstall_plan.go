@@ -20,7 +20,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// What a reinstallation does to a volume.
+// Effects of a reinstall on a volume.
 const (
 	volumeKept      = "kept"
 	volumeRebuilt   = "rebuilt"
@@ -28,8 +28,8 @@ const (
 	volumeDetached  = "detached"
 )
 
-// planReinstall shows in the plan what becomes of each volume of a container that is,
-// or may be, reinstalled.
+// planReinstall shows in the plan what happens to each volume of a container that is, or may be,
+// reinstalled.
 func (d *containerDraft) planReinstall(verb string) {
 	effects := d.effects()
 	values := make(map[string]attr.Value, len(effects))
@@ -45,12 +45,13 @@ func (d *containerDraft) planReinstall(verb string) {
 	d.Plan.Values["reinstallation"] = types.MapValueMust(types.StringType, values)
 	d.forgetVolumes(func(string) bool { return true })
 	d.Diags.AddAttributeWarning(settings.At("template"), fmt.Sprintf("Container %d %s reinstalled", d.State.Integer("vmid"), verb),
-		"It is stopped, destroyed and created again under its id. Its firewall, ACL entries and kept volumes wait in a second container meanwhile. Its volumes:\n\n"+
+		"It is stopped, destroyed and recreated under the same VMID. In the meantime, a temporary container holds its firewall, ACL "+
+			"entries and kept volumes. Its volumes:\n\n"+
 			strings.Join(lines, "\n"))
 }
 
-// volumes are the volumes, bind mounts and devices that the container has mounted
-// or detached, in order of their slots.
+// volumes iterates over the container's mounted and detached volumes, bind mounts and devices,
+// sorted by slot.
 func (d *containerDraft) volumes() iter.Seq2[string, codec.Mount] {
 	devices := settings.Entries(d.State.Values["devices"])
 	return func(yield func(string, codec.Mount) bool) {
@@ -62,7 +63,7 @@ func (d *containerDraft) volumes() iter.Seq2[string, codec.Mount] {
 	}
 }
 
-// effects tells for each volume, by slot, what a reinstallation does to it.
+// effects returns the effect of a reinstall on each volume, by slot.
 func (d *containerDraft) effects() map[string]string {
 	effects := map[string]string{rootSlot: volumeRebuilt}
 	kept := keptSlots(d.Plan)
@@ -85,14 +86,14 @@ func (d *containerDraft) effects() map[string]string {
 	return effects
 }
 
-// survives reports whether data outlive the container: another guest's volume, a bind mount
-// or a device.
+// survives reports whether a mount's data outlives the container: another guest's volume, a bind
+// mount or a device.
 func (d *containerDraft) survives(mount codec.Mount) bool {
 	return !mount.IsVolume() || codec.IsForeign(mount.Volume, d.State.Integer("vmid"))
 }
 
-// forgetVolumes makes the ids of some volumes known after apply: a volume that comes
-// back, or that moves, has another name.
+// forgetVolumes marks the IDs of the renamed volumes as unknown. A volume gets a new name when it
+// is moved back from a holder or to another storage.
 func (d *containerDraft) forgetVolumes(renamed func(slot string) bool) {
 	if root := settings.Fields(d.Plan.Values["root_volume"]); root != nil && renamed(rootSlot) {
 		root["volume"] = types.StringUnknown()
@@ -116,8 +117,8 @@ func (d *containerDraft) forgetVolumes(renamed func(slot string) bool) {
 	}
 }
 
-// checkReinstall refuses, before anything is touched, what could not be brought
-// back.
+// checkReinstall rejects, before anything is changed, a container with anything that could not be
+// restored.
 func (d *containerDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
 	here := settings.At("reinstall")
 	vmid := d.State.Integer("vmid")
@@ -148,7 +149,8 @@ func (d *containerDraft) checkReinstall(ctx context.Context, c *guests.Checker) 
 // backupSnapshot is the snapshot that a backup creates, and deletes at its end.
 const backupSnapshot = "vzdump"
 
-// checkSnapshots refuses a container with snapshots. The apply waits for a running backup.
+// checkSnapshots rejects a container with snapshots. A running backup's snapshot is ignored,
+// because the apply waits for the backup.
 func (d *containerDraft) checkSnapshots(ctx context.Context, c *guests.Checker, config *guestconfig.Config) {
 	here := settings.At("reinstall")
 	snapshots, err := c.Client.Containers.Snapshots(ctx, config.Node, config.VMID)
@@ -160,7 +162,7 @@ func (d *containerDraft) checkSnapshots(ctx context.Context, c *guests.Checker, 
 	}
 }
 
-// checkRawLines refuses a container with raw lxc.* lines, except those of an OCI image.
+// checkRawLines rejects a container with raw lxc.* lines, except those from an OCI image.
 func (d *containerDraft) checkRawLines(ctx context.Context, c *guests.Checker) {
 	here, vmid := settings.At("reinstall"), d.State.Integer("vmid")
 	keys, err := c.Client.Containers.RawKeys(ctx, c.Node, vmid)
@@ -175,15 +177,16 @@ func (d *containerDraft) checkRawLines(ctx context.Context, c *guests.Checker) {
 	}
 }
 
-// checkUnmanagedHA refuses a container under HA that ha does not configure: PVE would refuse
-// to destroy it, after it was stopped.
+// checkUnmanagedHA rejects a container whose HA resource is not configured in ha. PVE would refuse
+// to destroy it, but only after it was stopped.
 func (d *containerDraft) checkUnmanagedHA(ctx context.Context, c *guests.Checker) {
 	vmid := d.State.Integer("vmid")
 	listed, _, err := c.Client.View.Guest(ctx, vmid)
 	if err != nil || listed.HAState == "" || !settings.IsNull(d.State.Values["ha"]) {
 		return
 	}
-	// The list has a resource for some seconds after an interrupted reinstall removed it.
+	// The cluster's list still shows the HA resource for a few seconds after an interrupted
+	// reinstall removed it.
 	if status, err := c.Client.View.HA(ctx); err == nil && status.Services[proxmox.HASID(guestconfig.KindContainer, vmid)].Settings() == nil {
 		return
 	}
@@ -191,7 +194,7 @@ func (d *containerDraft) checkUnmanagedHA(ctx context.Context, c *guests.Checker
 		"A reinstall removes the HA resource and creates it again from ha. Configure ha and apply that first, or remove the container from HA.")
 }
 
-// checkACL warns of ACL entries that the token may be unable to give the new container.
+// checkACL warns about ACL entries that the token may be unable to restore on the new container.
 func (d *containerDraft) checkACL(ctx context.Context, c *guests.Checker) {
 	vmid := d.State.Integer("vmid")
 	if held, err := c.Client.View.Permissions(ctx); err != nil || held.Holds(proxmox.GuestACLPath(vmid), "Permissions.Modify") {
@@ -211,8 +214,8 @@ func (d *containerDraft) checkACL(ctx context.Context, c *guests.Checker) {
 			"The apply names the entries that it could not keep.", vmid, strings.Join(names, ", ")))
 }
 
-// usesOfReinstall are what the token needs to restore what it did not configure: replication
-// jobs, and mounts of other guests' volumes.
+// usesOfReinstall returns the capabilities for restoring what the resource did not configure:
+// replication jobs, and mounts of other guests' volumes.
 func (d *containerDraft) usesOfReinstall(ctx context.Context, c *guests.Checker) []tfbase.Use {
 	var uses []tfbase.Use
 	if targets, err := c.ReplicationTargets(ctx); err == nil && len(targets) > 0 {
@@ -227,18 +230,20 @@ func (d *containerDraft) usesOfReinstall(ctx context.Context, c *guests.Checker)
 	return uses
 }
 
-// checkByID refuses a mount point that names a volume which the reinstall destroys.
+// checkByID rejects a mount point that names a volume which the reinstall destroys.
 func (d *containerDraft) checkByID() {
 	for slot, mount := range d.Elements("mount_points") {
 		volid := settings.TextOf(mount["volume"])
 		if codec.VolumeOwner(volid) == d.State.Integer("vmid") && !slices.Contains(keptSlots(d.Plan), slot) {
 			d.Diags.AddAttributeError(volumeAt(slot).AtName("volume"), "Cannot reinstall the container: "+slot+" names a volume that the reinstall destroys",
-				fmt.Sprintf("%s is destroyed with the container, and could not be mounted again. Remove volume, and add %s to reinstall.keep if its data are to stay.", volid, slot))
+				fmt.Sprintf("%s is destroyed with the container, and could not be mounted again. Remove volume, and add %s to "+
+					"reinstall.keep to keep its data.", volid, slot))
 		}
 	}
 }
 
-// checkKept refuses to keep what there is not, or what has a name that would change.
+// checkKept rejects entries of reinstall.keep that do not exist, or whose configured volume ID
+// would change.
 func (d *containerDraft) checkKept() {
 	here := settings.At("reinstall").AtName("keep")
 	configured := settings.Entries(d.Config.Values["mount_points"])
@@ -260,7 +265,7 @@ func (d *containerDraft) checkKept() {
 	}
 }
 
-// unwritable names the keys that this sign-in could not write again.
+// unwritable returns the keys that the current credentials could not write again.
 func unwritable(c *guests.Checker, config *guestconfig.Config) []string {
 	if c.Client.IsRoot() {
 		return nil
@@ -280,5 +285,5 @@ func unwritable(c *guests.Checker, config *guestconfig.Config) []string {
 	return lost
 }
 
-// listed are the slots of the volumes that may go, or are kept.
+// listed returns the slots of the volumes that may be destroyed or are kept.
 func (d *containerDraft) listed() []string { return withConfigured(d.Known, d.Config, d.Plan) }

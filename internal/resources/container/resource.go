@@ -1,4 +1,4 @@
-// Package container is proxmox_container, a container unpacked from a template.
+// Package container implements proxmox_container, an LXC container.
 package container
 
 import (
@@ -32,7 +32,7 @@ func NewList() tflist.ListResource {
 // NewDataSource returns the data source proxmox_container.
 func NewDataSource() datasource.DataSource { return guests.NewDataSource(kind) }
 
-// kind is what tells containers from VMs.
+// kind describes containers to the shared guest engine.
 var kind = &guests.Kind{
 	Kind:           guestconfig.KindContainer,
 	NameAttribute:  "hostname",
@@ -46,5 +46,5 @@ var kind = &guests.Kind{
 	AddressSources: addressSources,
 }
 
-// birthmark is what a container without a marker is known by.
-const birthmark = "network interfaces' addresses"
+// birthmark describes what identifies a container that has no marker.
+const birthmark = "network interfaces' MAC addresses"

@@ -16,8 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/computed"
 )
 
-// Schema describes the resource: the settings of the table, and what is no
-// setting of the container's.
+// Schema returns the settings of the table, plus the attributes that are not container settings.
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	attributes := table.Attributes()
 	maps.Copy(attributes, guests.Attributes(guests.Words{
@@ -40,7 +39,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 	}
 }
 
-// placeAttributes are given when the container is made.
+// placeAttributes returns the attributes for the container's source, privilege and power.
 func placeAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"template": schema.StringAttribute{
@@ -80,7 +79,7 @@ func placeAttributes() map[string]schema.Attribute {
 	}
 }
 
-// reportedAttributes are found out.
+// reportedAttributes returns the computed attributes.
 func reportedAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"addresses_stale": computed.Bool("Whether `addresses` are only the last known ones, because the container is not running or has not been queried yet. " +
@@ -93,19 +92,19 @@ func reportedAttributes() map[string]schema.Attribute {
 	}
 }
 
-// neverAttributes are those of a VM that a container cannot have. They are here so
-// that their absence is explained.
+// neverAttributes returns VM attributes that a container cannot have. They are in the schema so
+// that setting one gives an explanation.
 func neverAttributes() map[string]schema.Attribute {
 	attributes := map[string]schema.Attribute{}
 	for name, reason := range neverReasons {
 		attributes[name] = schema.StringAttribute{
-			Optional: true, MarkdownDescription: "Refused: " + reason, Validators: []validator.String{refuse(reason)},
+			Optional: true, MarkdownDescription: "Not supported: " + reason, Validators: []validator.String{refuse(reason)},
 		}
 	}
 	return attributes
 }
 
-// neverReasons are the settings of a VM that do not fit a container.
+// neverReasons explains why each of these VM settings does not apply to a container.
 var neverReasons = map[string]string{
 	"bios":       "a container has no firmware: it shares the node's kernel.",
 	"machine":    "a container has no emulated machine: it shares the node's kernel.",
@@ -113,32 +112,32 @@ var neverReasons = map[string]string{
 	"cloud_init": "a container is set up by PVE itself: hostname, dns, network and ssh_keys are settings of their own.",
 }
 
-// refuse is the reason why an attribute is never set.
+// refuse is a validator that rejects every value. The string is the reason.
 type refuse string
 
-// Description says so.
+// Description returns the reason.
 func (r refuse) Description(context.Context) string { return string(r) }
 
-// MarkdownDescription says so.
+// MarkdownDescription returns the reason.
 func (r refuse) MarkdownDescription(context.Context) string { return string(r) }
 
-// ValidateString refuses every value.
+// ValidateString rejects every value.
 func (r refuse) ValidateString(_ context.Context, req validator.StringRequest, resp *validator.StringResponse) {
 	if !req.ConfigValue.IsNull() {
 		resp.Diagnostics.AddAttributeError(req.Path, "Containers do not support "+req.Path.String(), string(r))
 	}
 }
 
-// powerWord accepts the powers that a container can have.
+// powerWord accepts the power states that a container supports.
 type powerWord struct{}
 
-// Description names them.
+// Description lists the valid values.
 func (powerWord) Description(context.Context) string { return "must be running or stopped" }
 
-// MarkdownDescription names them.
+// MarkdownDescription lists the valid values.
 func (p powerWord) MarkdownDescription(ctx context.Context) string { return p.Description(ctx) }
 
-// ValidateString tells what PVE could do from what makes no sense.
+// ValidateString checks the value, with a specific error for "paused".
 func (powerWord) ValidateString(ctx context.Context, req validator.StringRequest, resp *validator.StringResponse) {
 	if req.ConfigValue.ValueString() == guests.PowerPaused {
 		resp.Diagnostics.AddAttributeError(req.Path, "Containers cannot be paused",

@@ -16,13 +16,13 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// variable is what PVE accepts in a container's environment.
+// variable matches the environment variables that PVE accepts.
 var variable = regexp.MustCompile(`^\w+=[^\x00-\x08\x0a-\x1f\x7f]*$`)
 
-// unmanagedOS is the type of a container whose files Proxmox VE leaves alone.
+// unmanagedOS is the OS type of a container whose files Proxmox VE does not modify.
 const unmanagedOS = "unmanaged"
 
-// table are all settings of a container.
+// table contains all settings of a container.
 var table = &settings.Group{
 	Settings: []settings.Setting{
 		{
@@ -72,7 +72,7 @@ var table = &settings.Group{
 			Doc: "The root password inside the container. Write-only: it is never stored in the state or the plan. " +
 				"It is set only when the container is created or reinstalled.",
 		},
-		guests.WaitFor("container", "then they are in the state after the first apply.", nil),
+		guests.WaitFor("container", "the addresses are then in the state after the first apply.", nil),
 		guests.OnWaitTimeout("container"),
 		guests.Reboot("container"),
 		guests.EnforcePower("container"),
@@ -130,7 +130,7 @@ var featuresGroup = &settings.Group{
 	},
 }
 
-// What PVE demands of a container's texts.
+// Formats that PVE requires for a container's texts.
 var (
 	timeZone      = settings.Matching(`host|[A-Z][\w+/-]+`, `"host" or a time zone such as "Europe/Berlin"`)
 	fileSystem    = settings.Matching(`\w+`, `a set of file systems such as "nfs"`)
@@ -151,7 +151,7 @@ func feature(name string, root func(string) bool, doc string) settings.Setting {
 
 func isOn(value string) bool { return value == "1" }
 
-// isNever is for nesting, which is root's in a privileged container only.
+// isNever is the Root check for nesting, which requires root only in a privileged container.
 func isNever(string) bool { return false }
 
 var dnsGroup = &settings.Group{
@@ -207,4 +207,4 @@ var reinstallGroup = &settings.Group{
 }
 
 var destroyGroup = guests.OnDestroyGroup("container", "destroyed, replaced or reinstalled",
-	"Volumes that this configuration did not put there, such as `unused0` or a mount point added by hand")
+	"Volumes that this configuration did not create, such as `unused0` or a mount point added manually")

@@ -14,7 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// Ways in which an interface has its address.
+// Addressing methods of an interface.
 const (
 	methodDHCP   = "dhcp"
 	methodManual = "manual"
@@ -27,7 +27,7 @@ var networkGroup = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "name", Live: settings.AtOnce, Place: settings.Prop{Name: "name"}, Kept: true,
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[-_.A-Za-z0-9]+$`), "is the name of an interface such as eth0")}},
+			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[-_.A-Za-z0-9]+$`), "must be an interface name such as eth0")}},
 			Doc:  "The interface name inside the container. Defaults to `eth0` for `net0`, and so on.",
 		},
 		guests.DeprecatedAddresses("ipv4"), guests.DeprecatedAddresses("ipv6"),
@@ -48,7 +48,7 @@ var networkGroup = &settings.Group{
 		{
 			Name: "trunks", Live: settings.AtOnce, Place: settings.Prop{Name: "trunks"},
 			Form: settings.TextSet{Spelling: settings.SemicolonList, Validators: []validator.Set{setvalidator.ValueStringsAre(
-				stringvalidator.RegexMatches(regexp.MustCompile(`^\d+$`), "is a VLAN such as 20"))}},
+				stringvalidator.RegexMatches(regexp.MustCompile(`^\d+$`), "must be a VLAN ID such as 20"))}},
 			Doc: "The VLAN trunks that are passed to the container tagged, such as `[\"10\", \"20\"]`. Ranges are not supported.",
 		},
 		{
