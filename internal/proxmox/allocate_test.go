@@ -24,8 +24,8 @@ func TestAllocatorRoom(t *testing.T) {
 	}
 }
 
-// TestAllocatorNeverGoesBack: an id that was handed out is not handed out
-// again, whether its guest was made, destroyed or refused.
+// TestAllocatorNeverGoesBack checks that a VMID is not allocated twice, whether its guest was
+// created, destroyed or rejected.
 func TestAllocatorNeverGoesBack(t *testing.T) {
 	t.Parallel()
 
@@ -63,8 +63,8 @@ func TestAllocatorNeverGoesBack(t *testing.T) {
 	}
 }
 
-// TestIDsOfTemplates: they are in a range of their own, which what is reserved for guests
-// does not touch, and are given out again when there are no higher ones.
+// TestIDsOfTemplates checks that template VMIDs come from their own range, ignore guest
+// reservations, and are reused when no higher ones are left.
 func TestIDsOfTemplates(t *testing.T) {
 	t.Parallel()
 
@@ -83,7 +83,8 @@ func TestIDsOfTemplates(t *testing.T) {
 	}
 }
 
-// TestIDsOfUnseenTemplates: an id whose guest the token does not see is asked for once.
+// TestIDsOfUnseenTemplates checks that the VMID of a guest hidden from the token is queried only
+// once.
 func TestIDsOfUnseenTemplates(t *testing.T) {
 	t.Parallel()
 
@@ -100,8 +101,8 @@ func TestIDsOfUnseenTemplates(t *testing.T) {
 	}
 }
 
-// TestFlightSharesOnlyWhatBeginsLater: nobody is given an answer to a call that
-// began before he asked.
+// TestFlightSharesOnlyWhatBeginsLater checks that no caller gets the result of a read that started
+// before its call.
 func TestFlightSharesOnlyWhatBeginsLater(t *testing.T) {
 	t.Parallel()
 
@@ -145,8 +146,8 @@ func TestFlightSharesOnlyWhatBeginsLater(t *testing.T) {
 	}
 }
 
-// TestFlightEnds holds that a call which nobody answers does not keep those who
-// come later for ever: it outlives the deadline of whoever made it.
+// TestFlightEnds checks that a shared read has its own timeout. It outlives its first caller's
+// deadline, so without one it could block later callers forever.
 func TestFlightEnds(t *testing.T) {
 	t.Parallel()
 	var f flight[bool]
@@ -159,8 +160,8 @@ func TestFlightEnds(t *testing.T) {
 	}
 }
 
-// TestCloneTarget: PVE 9 begins a clone's log with its id; in PVE 8 the first new
-// volume tells, and where the storage says nothing of it, nothing does.
+// TestCloneTarget covers both log formats. PVE 9 logs the target VMID first. In PVE 8 it appears
+// only with the first new volume, and only if the storage logs that.
 func TestCloneTarget(t *testing.T) {
 	t.Parallel()
 

@@ -17,8 +17,8 @@ import (
 
 type connectionKey struct{}
 
-// newClosingPVE keeps connections as pveproxy does: an unprotected call's for 100
-// requests, a protected call's not at all. It counts those that are opened.
+// newClosingPVE handles connections like pveproxy: it keeps one open for 100 unprotected calls, and
+// closes it after a protected call. It counts the connections opened.
 func newClosingPVE(t *testing.T) (pve *recordedPVE, opened *atomic.Int32) {
 	t.Helper()
 	opened = &atomic.Int32{}
@@ -38,8 +38,8 @@ func newClosingPVE(t *testing.T) (pve *recordedPVE, opened *atomic.Int32) {
 	return &recordedPVE{Server: server}, opened
 }
 
-// TestConnectionsOfARefresh has the calls of a refresh of a thousand guests on
-// three nodes, ten at a time.
+// TestConnectionsOfARefresh makes the calls of a refresh of a thousand guests on three nodes, ten
+// at a time.
 func TestConnectionsOfARefresh(t *testing.T) {
 	t.Parallel()
 	pve, opened := newClosingPVE(t)
@@ -86,8 +86,8 @@ func TestRequestsInFlightAreBounded(t *testing.T) {
 				_, _ = w.Write([]byte(`{"data":[]}`))
 			}))
 			t.Cleanup(server.Close)
-			// One shared connection, four single ones; the other way round three
-			// and twelve.
+			// A limit of 5 allows one shared and four single-use connections. A limit of 16 allows
+			// three and twelve.
 			limit, bound := 5, 4
 			if name == "shared connections" {
 				limit, bound = 16, 3

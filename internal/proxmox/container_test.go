@@ -74,5 +74,5 @@ func TestMove(t *testing.T) {
 	}
 }
 
-// permitted is a permission for the guest of a configuration.
+// permitted returns a permission for the configuration's guest.
 func permitted(config *guestconfig.Config) *Owned { return permit(grantFor(config), config) }

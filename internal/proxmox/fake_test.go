@@ -24,8 +24,8 @@ const (
 	testDigest  = "4167e44d6c64b6693ee4227cad6667ee30048f75"
 )
 
-// recordedPVE answers requests as recorded of PVE, in the order given for each
-// "METHOD /path"; the last answer of a list is repeated.
+// recordedPVE replays recorded PVE responses, in the given order for each "METHOD /path". The last
+// response of a list is repeated.
 type recordedPVE struct {
 	*httptest.Server
 
@@ -34,16 +34,16 @@ type recordedPVE struct {
 	seen    []seenCall
 }
 
-// reply is an answer. With a status of 0 the connection is closed instead, after
-// the request has been read.
+// reply is a response. If status is 0, the connection is closed instead, after the request has been
+// read.
 type reply struct {
 	status int
-	// text is PVE's message, in the reason and in the body; data the data of a
-	// success, as JSON.
+	// text is PVE's message, sent in the reason phrase and the body. data is the JSON data of a
+	// successful response.
 	text   string
 	data   string
 	params map[string]string
-	// before is called before the answer is sent.
+	// before is called before the response is sent.
 	before func()
 }
 
@@ -61,7 +61,7 @@ func newRecordedPVE(t *testing.T) *recordedPVE {
 	return s
 }
 
-// on adds answers to a call.
+// on adds responses for a call.
 func (s *recordedPVE) on(call string, replies ...reply) *recordedPVE {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -69,7 +69,7 @@ func (s *recordedPVE) on(call string, replies ...reply) *recordedPVE {
 	return s
 }
 
-// standalone is how a node says that it is in no cluster.
+// standalone contains the responses of a standalone node.
 var standalone = map[string]string{
 	"GET /cluster/status": `[{"type":"node","name":"pve1","online":1,"local":1}]`, "GET /cluster/ha/status/current": `[{"type":"quorum","quorate":1}]`,
 }
@@ -104,7 +104,7 @@ func (s *recordedPVE) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	answer.write(w)
 }
 
-// isQuorate reports whether a call asks for the quorum in a test that is not about it.
+// isQuorate reports whether a call is a quorum check in a test that does not cover quorum.
 func (s *recordedPVE) isQuorate(call string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -123,7 +123,7 @@ func (a reply) write(w http.ResponseWriter) {
 	if a.status == 0 {
 		return
 	}
-	// The reason phrase carries PVE's text; net/http would not send it.
+	// PVE puts its message in the reason phrase, which net/http cannot send.
 	reason := strings.ReplaceAll(a.text, "\n", " ")
 	body := `{"data":` + a.data + `}`
 	if a.status >= http.StatusBadRequest {
@@ -158,7 +158,7 @@ func (s *recordedPVE) count(call string) int {
 	return n
 }
 
-// last is the last request of a call.
+// last returns the last request of a call.
 func (s *recordedPVE) last(t *testing.T, call string) seenCall {
 	t.Helper()
 	s.mu.Lock()
@@ -176,7 +176,7 @@ func caPEM(certificate *x509.Certificate) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate.Raw})
 }
 
-// options are those of a client of the server, with a clock that never waits.
+// options returns client options for the server, with a clock that never waits.
 func (s *recordedPVE) options() Options {
 	return Options{
 		Connection: Connection{
@@ -200,7 +200,7 @@ func (s *recordedPVE) client(t *testing.T, change ...func(*Options)) *Client {
 	return client
 }
 
-// fakeClock moves only when somebody sleeps.
+// fakeClock advances instead of sleeping.
 type fakeClock struct {
 	mu     sync.Mutex
 	now    time.Time
@@ -240,7 +240,7 @@ func (c *fakeClock) pauses() []time.Duration {
 	return append([]time.Duration(nil), c.slept...)
 }
 
-// owned is a permission as the gate grants it.
+// owned returns a permission like one that the gate grants.
 func owned(vmid int) *Owned {
 	return &Owned{permission: permission{grant: grant{kind: guestconfig.KindVM, node: "pve1", vmid: vmid, digest: testDigest}, granted: true}}
 }

@@ -21,8 +21,8 @@ var (
 	web             = proxmox.GroupName("web")
 )
 
-// withNames has the four names above, and firewalls that name all but spare. VMs 501 and 502
-// have an alias office of their own.
+// withNames returns a cluster with the four names above, and firewalls that refer to all but spare.
+// VMs 501 and 502 have their own alias office.
 func withNames(t *testing.T, version string) cluster {
 	t.Helper()
 	c := newCluster(t, version)
@@ -47,7 +47,7 @@ func withNames(t *testing.T, version string) cluster {
 	return c
 }
 
-// TestNamedBy finds the firewalls whose rules would do nothing without a name.
+// TestNamedBy finds the firewalls whose rules depend on a name.
 func TestNamedBy(t *testing.T) {
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
@@ -58,7 +58,7 @@ func TestNamedBy(t *testing.T) {
 			t.Errorf("found %v, %v", found, err)
 		}
 
-		// Without its own alias, the rule of 501 means the cluster's.
+		// Without its own alias, the rule of VM 501 would refer to the cluster's.
 		own := proxmox.AliasName("office", proxmox.NameOfGuest)
 		for vmid, want := range map[int][]string{501: nil, 502: {"vm/502"}} {
 			found, err := c.Firewall.NamedBy(t.Context(), proxmox.FirewallScope{Kind: proxmox.FirewallVM, Node: "pve1", VMID: vmid}, []proxmox.FirewallName{own})
@@ -69,7 +69,7 @@ func TestNamedBy(t *testing.T) {
 	})
 }
 
-// TestNamedByUnread: a name never counts as unused while a firewall cannot be read.
+// TestNamedByUnread checks that a name never counts as unused while a firewall cannot be read.
 func TestNamedByUnread(t *testing.T) {
 	t.Parallel()
 	c := withNames(t, "9.2")
@@ -94,7 +94,7 @@ func TestNamedByUnread(t *testing.T) {
 	}
 }
 
-// TestNamesOfANode: a node has no names of its own, and may use the cluster's.
+// TestNamesOfANode checks that a node has no names of its own, and can use the cluster's.
 func TestNamesOfANode(t *testing.T) {
 	t.Parallel()
 	names, err := withNames(t, "9.2").Firewall.Names(t.Context(), proxmox.FirewallScope{Kind: proxmox.FirewallNode, Node: "pve1"})

@@ -13,7 +13,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// TestFirewallLists reads what else a firewall has. Digests stand in each entry.
+// TestFirewallLists reads IP sets, aliases, groups, macros and options. Each list entry carries the
+// digest.
 func TestFirewallLists(t *testing.T) {
 	t.Parallel()
 	const cluster = "/cluster/firewall"
@@ -51,8 +52,8 @@ func TestFirewallLists(t *testing.T) {
 	}
 }
 
-// TestFirewallListsFail: what cannot be read is an error, and never an empty
-// list, which would be made true by removing everything.
+// TestFirewallListsFail checks that an unreadable list is an error. Treating it as empty could end
+// in everything being removed.
 func TestFirewallListsFail(t *testing.T) {
 	t.Parallel()
 	scope := FirewallScope{Kind: FirewallCluster}
@@ -85,7 +86,8 @@ func TestFirewallListsFail(t *testing.T) {
 	}
 }
 
-// TestFirewallHold: one at a time changes a firewall, and others go on meanwhile.
+// TestFirewallHold checks that locking a firewall excludes other callers, but does not block other
+// firewalls.
 func TestFirewallHold(t *testing.T) {
 	t.Parallel()
 	firewall, scope := script(t).Firewall, guestScope()
@@ -118,8 +120,7 @@ func TestFirewallHold(t *testing.T) {
 	}
 }
 
-// TestFirewallSetsChange changes IP sets, aliases and groups, each with a
-// permission that is good for one call.
+// TestFirewallSetsChange changes IP sets, aliases and groups, each with a single-use permission.
 func TestFirewallSetsChange(t *testing.T) {
 	t.Parallel()
 	const set, aliases, groups = "/cluster/firewall/ipset", "/cluster/firewall/aliases", "/cluster/firewall/groups"
@@ -200,7 +201,7 @@ func TestFirewallLogSince(t *testing.T) {
 	}
 }
 
-// TestLocalAddress: the way to an endpoint on this machine begins here.
+// TestLocalAddress checks that a local endpoint is reached from the loopback address.
 func TestLocalAddress(t *testing.T) {
 	t.Parallel()
 	c := script(t)

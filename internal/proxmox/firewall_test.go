@@ -22,7 +22,7 @@ func guestScope() FirewallScope {
 
 func TestFirewallRules(t *testing.T) {
 	t.Parallel()
-	// As recorded: numbers may be strings, and each rule has the digest of all.
+	// As recorded from PVE: numbers may be strings, and each rule carries the list's digest.
 	listed := []map[string]any{
 		{"pos": 0, "digest": firewallDigest, "type": "out", "action": "REJECT", "proto": "udp", "dport": "53", "enable": 1, "iface": "net0", "comment": "C"},
 		{"pos": "1", "digest": firewallDigest, "type": "in", "action": "ACCEPT", "macro": "SSH", "enable": "0", "ipversion": 4, "dport": 22, "icmp-type": "any"},

@@ -237,7 +237,7 @@ func TestOwnershipErrorNamesWhatToDo(t *testing.T) {
 	}
 }
 
-// TestMayFence holds which nodes a cluster's status lets be fenced.
+// TestMayFence checks which nodes may be fenced for a given cluster status.
 func TestMayFence(t *testing.T) {
 	t.Parallel()
 
@@ -258,8 +258,8 @@ func TestMayFence(t *testing.T) {
 	}
 }
 
-// TestALookPermitsOneChange: neither a second permission nor one for another guest comes
-// of what the gate has seen.
+// TestALookPermitsOneChange checks that an observation yields neither a second permission nor one
+// for another guest.
 func TestALookPermitsOneChange(t *testing.T) {
 	t.Parallel()
 	c := script(t, pvetest.OursHere)
@@ -283,8 +283,8 @@ func TestALookPermitsOneChange(t *testing.T) {
 	}
 }
 
-// TestPermissionOfTheQueue: a heavy task that had to wait uses no permission of before,
-// whatever the digest says.
+// TestPermissionOfTheQueue checks that a heavy task does not use a permission that expired while it
+// waited, even if the call has a digest.
 func TestPermissionOfTheQueue(t *testing.T) {
 	t.Parallel()
 	upid := pvetest.UPIDOf("qmmove", "10000")

@@ -9,8 +9,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// TestAroundCalls holds the calls that change HA and replication of a guest of ours, and the
-// one permission that each takes.
+// TestAroundCalls checks the calls that change a managed guest's HA and replication settings, and
+// that each spends one permission.
 func TestAroundCalls(t *testing.T) {
 	t.Parallel()
 
@@ -79,7 +79,7 @@ func TestHAGroupPreferred(t *testing.T) {
 	}
 }
 
-// TestReplicationsTo: a job that has turned around stands for the node that it was made for.
+// TestReplicationsTo checks that a reversed job is matched to its original target.
 func TestReplicationsTo(t *testing.T) {
 	t.Parallel()
 

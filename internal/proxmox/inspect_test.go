@@ -84,7 +84,8 @@ func TestInspect(t *testing.T) {
 	}
 }
 
-// TestInspectAsksADeadNodeOnce: PVE's proxy takes half a minute to give up.
+// TestInspectAsksADeadNodeOnce checks that an unreachable node is tried only once, because PVE's
+// proxy takes half a minute to time out.
 func TestInspectAsksADeadNodeOnce(t *testing.T) {
 	t.Parallel()
 
@@ -98,8 +99,8 @@ func TestInspectAsksADeadNodeOnce(t *testing.T) {
 	}
 }
 
-// TestInspectManyShareTheLists holds the budget of a refresh: one call per
-// guest beside one list of the cluster and one per node.
+// TestInspectManyShareTheLists checks the call budget of a refresh: one per guest, one list of the
+// cluster, and one list per node.
 func TestInspectManyShareTheLists(t *testing.T) {
 	t.Parallel()
 
@@ -125,7 +126,7 @@ func TestInspectManyShareTheLists(t *testing.T) {
 	}
 }
 
-// farm is a cluster of three nodes with a hundred guests of ours.
+// farm is a cluster of three nodes with a hundred managed guests.
 type farm struct {
 	t     *testing.T
 	mu    sync.Mutex

@@ -14,7 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// TestParseDevice reads the one form of a network device that both kinds have.
+// TestParseDevice parses the network device fields that VMs and containers share.
 func TestParseDevice(t *testing.T) {
 	t.Parallel()
 
@@ -38,9 +38,8 @@ func TestParseDevice(t *testing.T) {
 	}
 }
 
-// TestMigrationRefusal: the reason that PVE gives for a node, the guest's own
-// first. PVE lists allowed nodes among those that are not, with nothing against
-// them.
+// TestMigrationRefusal checks the reason reported for each node; obstacles in the guest itself come
+// first. PVE also lists allowed nodes in not_allowed_nodes, without a reason.
 func TestMigrationRefusal(t *testing.T) {
 	t.Parallel()
 
@@ -92,7 +91,7 @@ func TestMigrationRefusal(t *testing.T) {
 	}
 }
 
-// TestContainerReads reads what only containers have.
+// TestContainerReads covers the reads that are specific to containers.
 func TestContainerReads(t *testing.T) {
 	t.Parallel()
 
@@ -125,7 +124,8 @@ func TestContainerReads(t *testing.T) {
 	}
 }
 
-// TestServiceState asks through the agent, of a guest of ours or in the fence scope.
+// TestServiceState queries a unit through the agent of a guest that is managed or in the fence
+// scope.
 func TestServiceState(t *testing.T) {
 	t.Parallel()
 
@@ -168,7 +168,7 @@ func TestServiceState(t *testing.T) {
 	}
 }
 
-// TestCloudInitDone tells an end, a failure, and what is not there yet.
+// TestCloudInitDone distinguishes finished, failed and unfinished runs.
 func TestCloudInitDone(t *testing.T) {
 	t.Parallel()
 

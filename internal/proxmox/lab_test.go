@@ -11,7 +11,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// cluster is a lab with the client under test, and a hand that prepares what it finds.
+// cluster is a lab with the client under test, and a second client that sets up fixtures.
 type cluster struct {
 	*proxmox.Client
 	lab  *pvelab.Lab
@@ -37,7 +37,7 @@ func (c cluster) post(t *testing.T, path string, params byhand.Params) {
 	pvetest.NoError(t, c.hand.Call(t.Context(), http.MethodPost, path, params, nil))
 }
 
-// forbid has the lab refuse a path, and no other that was forbidden before.
+// forbid makes the lab reject a path, and clears earlier faults.
 func (c cluster) forbid(t *testing.T, path string) {
 	t.Helper()
 	c.lab.Faults().Clear()

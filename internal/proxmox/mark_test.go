@@ -10,8 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// TestMark: the marker is written into a guest that is known to be ours, and
-// into no other one.
+// TestMark checks that the marker is written only to a guest that is known to be managed.
 func TestMark(t *testing.T) {
 	t.Parallel()
 

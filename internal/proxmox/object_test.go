@@ -11,7 +11,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// TestObjectsReachNoGuest: there is no way around the gate. The script expects no call.
+// TestObjectsReachNoGuest checks that object calls cannot bypass the gate. The script expects no
+// call.
 func TestObjectsReachNoGuest(t *testing.T) {
 	t.Parallel()
 	c, names := script(t), map[string]string{"vmid": "100"}
@@ -24,7 +25,8 @@ func TestObjectsReachNoGuest(t *testing.T) {
 	}
 }
 
-// TestObjectValues: whatever JSON PVE makes of a value, it is read as its configuration has it.
+// TestObjectValues checks that values of every JSON type are converted to the format of PVE's
+// configuration.
 func TestObjectValues(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t).on("GET /cluster/backup/daily", data(`{
@@ -42,7 +44,7 @@ func TestObjectValues(t *testing.T) {
 	}
 }
 
-// TestNestedPool: its name has a slash, and so goes into a parameter.
+// TestNestedPool checks that a pool name with a slash is sent as a parameter.
 func TestNestedPool(t *testing.T) {
 	t.Parallel()
 	c := script(t, pvetest.On("GET /pools?poolid=a%2Fb").Data([]map[string]any{
@@ -58,8 +60,8 @@ func TestNestedPool(t *testing.T) {
 	}
 }
 
-// TestObjectListsAfterAChange: lists and privileges are read once, and again after a change,
-// even after one whose answer was lost.
+// TestObjectListsAfterAChange checks that lists and privileges are cached until a change, even one
+// whose response was lost.
 func TestObjectListsAfterAChange(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t).
@@ -83,7 +85,8 @@ func TestObjectListsAfterAChange(t *testing.T) {
 	}
 }
 
-// TestObjectChangeAnswers: an object is returned, and a task is waited for.
+// TestObjectChangeAnswers checks that Change returns an object in the response, and waits for a
+// task.
 func TestObjectChangeAnswers(t *testing.T) {
 	t.Parallel()
 	names := map[string]string{"userid": "a@pve", "tokenid": "ci"}

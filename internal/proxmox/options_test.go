@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// optionErrors maps the fields that New complained of to what it said.
+// optionErrors returns the messages in an error from New, by field.
 func optionErrors(t *testing.T, err error) map[string]string {
 	t.Helper()
 	found := map[string]string{}

@@ -8,8 +8,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// TestAProofThatLasts: what a node said of its quorum when a proof began says little of a
-// call that is made much later.
+// TestAProofThatLasts checks that quorum is verified again for a call made long after a proof
+// started.
 func TestAProofThatLasts(t *testing.T) {
 	t.Parallel()
 
@@ -26,8 +26,8 @@ func TestAProofThatLasts(t *testing.T) {
 	}
 }
 
-// TestCountingAfterABoot: a node that has just booted lists the others as unknown until they
-// have told it their figures. One whose corosync has stopped does so for good.
+// TestCountingAfterABoot covers nodes that list the others as unknown: temporarily after a boot,
+// until they report, and permanently if corosync has stopped.
 func TestCountingAfterABoot(t *testing.T) {
 	t.Parallel()
 
@@ -53,7 +53,8 @@ func TestCountingAfterABoot(t *testing.T) {
 	}
 }
 
-// TestStandaloneIsAskedOnce: that a node is in no cluster takes a second question, one time.
+// TestStandaloneIsAskedOnce checks that the extra call to confirm a standalone node is made only
+// once.
 func TestStandaloneIsAskedOnce(t *testing.T) {
 	t.Parallel()
 
@@ -70,8 +71,8 @@ func TestStandaloneIsAskedOnce(t *testing.T) {
 	}
 }
 
-// TestQuorumWhereHAFails: with broken files of HA the nodes are counted. No answer at all
-// proves nothing.
+// TestQuorumWhereHAFails checks that nodes are counted if HA's files are broken, and that a missing
+// response proves nothing.
 func TestQuorumWhereHAFails(t *testing.T) {
 	t.Parallel()
 
@@ -85,7 +86,7 @@ func TestQuorumWhereHAFails(t *testing.T) {
 	}
 }
 
-// TestAFallbackThatIsAway has no quorum, though nothing speaks against it yet.
+// TestAFallbackThatIsAway checks that an unreachable fallback endpoint is not treated as quorate.
 func TestAFallbackThatIsAway(t *testing.T) {
 	t.Parallel()
 

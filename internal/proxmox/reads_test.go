@@ -13,7 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// TestHABinding: only a strict rule binds a guest, and before PVE 9 only a restricted group.
+// TestHABinding checks that only a strict rule, or before PVE 9 a restricted group, binds a guest.
 func TestHABinding(t *testing.T) {
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
@@ -39,7 +39,8 @@ func TestHABinding(t *testing.T) {
 	})
 }
 
-// TestBackupConfig reads the notes of the guest in a backup, and only the disks that are in it.
+// TestBackupConfig checks that a backup's configuration has the guest's notes, and only the disks
+// that were backed up.
 func TestBackupConfig(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, "9.2")
@@ -58,7 +59,7 @@ func TestBackupConfig(t *testing.T) {
 	}
 }
 
-// TestNetworkConfig tells of an interface that is not applied yet, and that it waits.
+// TestNetworkConfig checks that a staged interface is listed and appears in the pending diff.
 func TestNetworkConfig(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, "9.2")
@@ -71,7 +72,7 @@ func TestNetworkConfig(t *testing.T) {
 	}
 }
 
-// TestExpected: what this run makes counts as being there, on the nodes that it is made on.
+// TestExpected checks that planned objects are treated as existing, on their planned nodes.
 func TestExpected(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, "9.2")

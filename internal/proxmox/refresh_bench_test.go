@@ -17,8 +17,7 @@ import (
 // benchGuests is how many guests the benchmarks refresh, on one node.
 const benchGuests = 1000
 
-// stillPVE answers a refresh with texts that are ready beforehand, so that what
-// is measured is the client.
+// stillPVE serves a refresh from prebuilt responses, so that only the client is measured.
 func stillPVE(b *testing.B) *httptest.Server {
 	b.Helper()
 	var list, live []string
@@ -64,7 +63,7 @@ func pendingText(b *testing.B, vmid int) []byte {
 	return text
 }
 
-// tenAtOnce does work for each guest, as many at a time as Terraform would.
+// tenAtOnce calls work for each guest, with Terraform's default parallelism.
 func tenAtOnce(work func(vmid int)) {
 	var group sync.WaitGroup
 	next := make(chan int)

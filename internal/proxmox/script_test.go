@@ -9,17 +9,17 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// testRange is the range of guest ids of the clients under test.
+// testRange is the VMID range of the clients under test.
 var testRange = VMIDRange{First: 10000, Last: 10009}
 
-// script is a client of a PVE that expects exactly these calls in this order.
+// script returns a client of a fake PVE that expects exactly these calls in this order.
 func script(t *testing.T, steps ...pvetest.Step) *Client {
 	t.Helper()
 	return fakeClient(t, pvetest.Play(t, steps...))
 }
 
-// fakeClient is a client of a PVE that lives in the handler. It never really
-// sleeps, and makes every call once.
+// fakeClient returns a client of a fake PVE served by handler. It never really sleeps, and does not
+// retry calls.
 func fakeClient(t *testing.T, handler http.Handler, change ...func(*Options)) *Client {
 	t.Helper()
 	endpoint, ca := pvetest.Serve(t, pvetest.Quorate(handler))
@@ -41,7 +41,7 @@ func ourGuest() Guest {
 	return Guest{Kind: guestconfig.KindVM, VMID: 10000, Node: "pve1", UID: pvetest.UIDA, SMBIOSUUID: pvetest.UUID, CTime: pvetest.CTime}
 }
 
-// tire has the context end as soon as the client waits for something.
+// tire returns a context that ends as soon as the client sleeps.
 func tire(t *testing.T, c *Client) context.Context {
 	t.Helper()
 	return c.Clock.(*pvetest.IdleClock).Tire(t)

@@ -16,35 +16,34 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
-// Upload is a file to bring to a storage. It is streamed: no more of it than a
-// buffer is in memory.
+// Upload is a file to upload to a storage. It is streamed, so only one buffer of it is in memory.
 type Upload struct {
 	Node, Storage string
-	// Content is the kind of content: "iso", "vztmpl" or "import".
+	// Content is the content type: "iso", "vztmpl" or "import".
 	Content string
-	// Name is the file's name on the storage. A file of that name is replaced.
+	// Name is the file's name on the storage. An existing file with that name is replaced.
 	Name string
-	// Size is in bytes, SHA256 in hex: the node checks it before it puts the
-	// file in its place.
+	// Size is in bytes and SHA256 in hex. The node verifies the checksum before it moves the file
+	// into place.
 	Size   int64
 	SHA256 string
-	// Open reads the file from its beginning, anew at each call.
+	// Open returns a new reader at the start of the file.
 	Open func() io.Reader
 	// Progress receives the lines of the task's log. It may be nil.
 	Progress func(line string)
 
-	// last is called when all is sent but the end of the request, without which PVE does
-	// nothing. Its error stops the upload. It may be nil.
+	// last is called just before the end of the request is sent, without which PVE does nothing. An
+	// error aborts the upload. It may be nil.
 	last func() error
 }
 
-// VolID is the id of the volume that the file becomes.
+// VolID returns the volume ID of the uploaded file.
 func (u Upload) VolID() string { return u.Storage + ":" + u.Content + "/" + u.Name }
 
-// StoreError says that an upload did not come to its end.
+// StoreError reports that an upload did not complete.
 type StoreError struct {
-	// Refused tells that PVE refused every call that would have begun it: the
-	// file is not on the storage. If not, it may be there, or come to be.
+	// Refused is set if PVE rejected every attempt, so the file is not on the storage. Otherwise it
+	// may exist, or appear later.
 	Refused bool
 	Err     error
 }
@@ -53,24 +52,23 @@ func (e *StoreError) Error() string { return e.Err.Error() }
 
 func (e *StoreError) Unwrap() error { return e.Err }
 
-// IsStoreRefused reports whether an upload was refused before anything of it
-// began.
+// IsStoreRefused reports whether an upload was rejected before it started.
 func IsStoreRefused(err error) bool {
 	var failed *StoreError
 	return errors.As(err, &failed) && failed.Refused
 }
 
-// storeAttempts bounds how often one file is loaded where the answer was lost, or the
-// storage's folder was gone.
+// storeAttempts limits the attempts to transfer one file after lost responses or a missing storage
+// directory.
 const storeAttempts = 5
 
-// Store uploads a file under a name that nobody else uses, waits until it is in
-// its place, and checks it in the storage's content list. It needs
-// Datastore.AllocateTemplate, and Datastore.Audit for the list.
+// Store uploads a file under a name that is unique to the caller, waits until it is in place, and
+// verifies it in the storage's content list. It needs Datastore.AllocateTemplate, and
+// Datastore.Audit for the list.
 //
-// A lost answer is resolved by looking at that list. If the file is not there,
-// it is uploaded again: the same bytes under the same name, so that a first
-// upload that is late does no harm. Every error is a [*StoreError].
+// After a lost response it checks that list, and uploads again if the file is missing. The bytes
+// and the name are the same, so a first upload that finishes late does no harm. Every error is a
+// [*StoreError].
 func (s *StorageService) Store(ctx context.Context, u Upload) (Volume, error) {
 	failed := &StoreError{Refused: true}
 	volume, err := s.store(ctx, u, failed)
@@ -81,7 +79,7 @@ func (s *StorageService) Store(ctx context.Context, u Upload) (Volume, error) {
 	return volume, nil
 }
 
-// store notes in failed whether PVE refused all calls.
+// store records in failed whether PVE rejected all attempts.
 func (s *StorageService) store(ctx context.Context, u Upload, failed *StoreError) (Volume, error) {
 	defer s.c.View.dropFiles(u.Storage, 0)
 	var volume Volume
@@ -111,7 +109,7 @@ func (s *StorageService) store(ctx context.Context, u Upload, failed *StoreError
 	return volume, err
 }
 
-// upload sends the file once, and waits until it is in its place.
+// upload sends the file once and waits until it is in place.
 func (s *StorageService) upload(ctx context.Context, u Upload, failed *StoreError) error {
 	return s.c.Heavy(ctx, limiter.Site{Node: u.Node, Storages: []string{u.Storage}}, func(ctx context.Context) error {
 		upid, err := s.send(ctx, u)
@@ -125,14 +123,14 @@ func (s *StorageService) upload(ctx context.Context, u Upload, failed *StoreErro
 	})
 }
 
-// endpointNode is what PVE calls the node that answers.
+// endpointNode is PVE's alias for the responding node.
 const endpointNode = "localhost"
 
-// nearer is the node that a file is sent to again after the answer was lost. For another
-// node than the endpoint's PVE uses ssh before it answers, and where that takes more than
-// five seconds, it drops the client, and the file with it. On a shared storage the
-// endpoint's own node does as well. It is not the first choice, since a node may list
-// late what another one wrote, as on NFS.
+// nearer returns the node to resend a file to after a lost response. For a node other than the
+// endpoint's, PVE uses SSH before it responds, and if that takes more than five seconds it drops
+// the connection and the file. On shared storage, the endpoint's own node works just as well. It is
+// not the first choice because a node may be slow to list a file that another node wrote, as on
+// NFS.
 func (s *StorageService) nearer(ctx context.Context, node, storage string) string {
 	storages, err := s.c.View.Storages(ctx, endpointNode)
 	if err == nil && slices.ContainsFunc(storages, func(each NodeStorage) bool {
@@ -143,22 +141,22 @@ func (s *StorageService) nearer(ctx context.Context, node, storage string) strin
 	return node
 }
 
-// stored finds an uploaded file in the content list.
+// stored looks up an uploaded file in the content list.
 func (s *StorageService) stored(ctx context.Context, u Upload) (Volume, error) {
 	volume, ok, err := s.Volume(ctx, u.Node, u.VolID())
 	switch {
 	case err != nil:
 		return Volume{}, err
 	case !ok:
-		return Volume{}, fmt.Errorf("the upload of %s succeeded, but storage %q of node %s does not list it", u.VolID(), u.Storage, u.Node)
+		return Volume{}, fmt.Errorf("the upload of %s succeeded, but storage %q on node %s does not list it", u.VolID(), u.Storage, u.Node)
 	case int64(volume.Size) != u.Size:
-		return Volume{}, fmt.Errorf("%s has %d bytes on node %s, %d were uploaded", u.VolID(), int64(volume.Size), u.Node, u.Size)
+		return Volume{}, fmt.Errorf("%s has %d bytes on node %s, but %d were uploaded", u.VolID(), int64(volume.Size), u.Node, u.Size)
 	}
 	return volume, nil
 }
 
-// send makes the request. Where the endpoint is another node, PVE hands the file
-// on, and the task runs on the endpoint.
+// send sends the upload request. If the endpoint is a different node, PVE forwards the file and the
+// task runs on the endpoint.
 func (s *StorageService) send(ctx context.Context, u Upload) (codec.UPID, error) {
 	form, err := newUploadForm(u)
 	if err != nil {
@@ -177,9 +175,8 @@ type uploadForm struct {
 	head, tail  []byte
 }
 
-// newUploadForm writes what goes before and after the file. PVE's parser takes
-// the fields in this order only: content, checksum-algorithm, checksum, and the
-// file, whose field is called "filename".
+// newUploadForm builds the parts before and after the file. PVE's parser requires this field order:
+// content, checksum-algorithm, checksum, and then the file, whose field is named "filename".
 func newUploadForm(u Upload) (*uploadForm, error) {
 	var b bytes.Buffer
 	w := multipart.NewWriter(&b)
@@ -210,7 +207,8 @@ func (f *uploadForm) open() io.Reader {
 	return io.MultiReader(bytes.NewReader(f.head), f.Open(), check(f.last), bytes.NewReader(f.tail))
 }
 
-// check is a reader of nothing, that lets come what is behind it.
+// check is an empty reader that runs a function. An error stops the readers after it from being
+// read.
 type check func() error
 
 func (c check) Read([]byte) (int, error) {

@@ -13,14 +13,14 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// VolumeUser is a VM that names a volume in its configuration.
+// VolumeUser is a VM whose configuration refers to a volume.
 type VolumeUser struct {
 	VMID int
 	Name string
 	Node string
-	// Slot is the drive that holds it.
+	// Slot is the drive that contains the volume.
 	Slot string
-	// UID is what the VM's marker says, "" where it is nobody's.
+	// UID is the UID in the VM's marker, or "" for an unmanaged VM.
 	UID string
 }
 
@@ -28,35 +28,34 @@ func (u VolumeUser) String() string {
 	return fmt.Sprintf("%s (at %s)", NameGuest(guestconfig.KindVM, u.VMID, u.Name, u.Node), u.Slot)
 }
 
-// UnaskedError says that VMs may use a volume: they are on a node that cannot be
-// asked.
+// UnaskedError reports that some VMs may use a volume, but could not be checked because their node
+// is unreachable.
 type UnaskedError struct{ Err error }
 
 func (e *UnaskedError) Error() string { return e.Err.Error() }
 
-// Unwrap returns how each of them was not to be asked.
+// Unwrap returns the joined errors of those VMs.
 func (e *UnaskedError) Unwrap() error { return e.Err }
 
-// IsUnasked reports whether all that is wrong is that some VMs could not be asked.
+// IsUnasked reports whether the only problem is that some VMs could not be checked.
 func IsUnasked(err error) bool {
 	var unasked *UnaskedError
 	return errors.As(err, &unasked)
 }
 
-// drivesLife is how long a VM's word that it does not name a volume is good for
-// that volume to be deleted.
+// drivesLife is how long a cached VM configuration is trusted to show that a volume is unused and
+// can be deleted.
 const drivesLife = 5 * time.Second
 
-// VolumeUsers lists the VMs that name a volume, in force or pending, sorted. A
-// volume of a storage that is not shared is used on its node alone. Guests that
-// the token may not read are left out. Where VMs could not be asked the error is
-// an [*UnaskedError], beside the users that were found.
+// VolumeUsers returns the sorted list of VMs whose current or pending configuration refers to a
+// volume. A volume on non-shared storage can be used only on its own node. Guests that the token
+// cannot read are omitted. If some VMs are unreachable, it returns the users that it found and an
+// [*UnaskedError].
 //
-// What nobody uses may be deleted, so that the list of guests is always read,
-// and a VM's configuration is at most five seconds old: those who delete many
-// volumes at once read each VM once. One that names the volume, or whose lock
-// says that it is being changed, is asked again, and our own changes are seen at
-// once.
+// Callers delete unused volumes, so the guest list is never cached. A VM's configuration is cached
+// for at most five seconds, so that deleting many volumes at once reads each VM only once. A VM is
+// read again if it refers to the volume or is locked, and this client's own changes are seen
+// immediately.
 func (s *StorageService) VolumeUsers(ctx context.Context, node string, shared bool, volid string) ([]VolumeUser, error) {
 	ctx = s.c.Proving(ctx)
 	guests, err := s.c.Cluster.Resources(ctx, "vm")
@@ -117,11 +116,11 @@ func snapshotsKey(node string, vmid int) viewKey[map[string][]string] {
 	return viewKey[map[string][]string]{viewPlace{what: "snapshots", node: node, id: strconv.Itoa(vmid), life: drivesLife}}
 }
 
-// volumeCensus asks VMs whether they name a volume.
+// volumeCensus checks which VMs refer to a volume.
 type volumeCensus struct {
 	c     *Client
 	volid string
-	// node is the only one where the volume is; "" where it is on all.
+	// node is the only node that has the volume, or "" if it is shared.
 	node string
 
 	mu            sync.Mutex
@@ -148,7 +147,7 @@ func (v *volumeCensus) ask(ctx context.Context, guest Resource) {
 	case err != nil:
 		v.errs = append(v.errs, err)
 	case config == nil:
-	case v.node != "" && config.Node != v.node: // It moved, and means one of that name there.
+	case v.node != "" && config.Node != v.node: // The VM migrated, and refers to that node's volume of the same name.
 	case config.SlotOf(v.volid) != "":
 		marker, _ := config.Marker()
 		v.users = append(v.users, VolumeUser{
@@ -168,9 +167,8 @@ func (v *volumeCensus) result() ([]VolumeUser, error) {
 	return v.users, nil
 }
 
-// drives is a VM's configuration as it was at most five seconds ago; nil where the
-// token may not read it. That there is no such VM is an error, which is not kept:
-// another one may get the id.
+// drives returns a VM's configuration, at most five seconds old, or nil if the token cannot read
+// it. A missing VM is an error and is not cached, because another VM may get its VMID.
 func (v *View) drives(ctx context.Context, node string, vmid int) (*guestconfig.Config, error) {
 	return shared(ctx, v, drivesKey(node, vmid), func(ctx context.Context) (*guestconfig.Config, error) {
 		return v.c.readDrives(ctx, node, vmid)
@@ -189,9 +187,9 @@ func (c *Client) readDrives(ctx context.Context, node string, vmid int) (*guestc
 	return config, err
 }
 
-// ConfigElsewhere is the configuration of a guest that has left its node since the
-// list was read, as one does that migrates; nil where it is gone, or the token may
-// not read it.
+// ConfigElsewhere returns the configuration of a guest that has left its node since the list was
+// read, as in a migration. It returns nil if the guest no longer exists or the token cannot read
+// it.
 func (c *Client) ConfigElsewhere(ctx context.Context, guest Resource) (*guestconfig.Config, error) {
 	where := Guest{Kind: guestconfig.Kind(guest.Type), VMID: guest.VMID}
 	s, err := c.Gate.Look(ctx, where)

@@ -14,10 +14,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
-// textEmptyLog is the one line of a log that is empty or not there.
+// textEmptyLog matches the single line that PVE returns for an empty or missing log.
 var textEmptyLog = regexp.MustCompile(`^(no content$|unable to open file - )`)
 
-// TaskService follows tasks.
+// TaskService reads, waits for and stops tasks.
 type TaskService struct{ c *Client }
 
 // TaskStatus is the state of a task.
@@ -39,17 +39,17 @@ type Task struct {
 	End time.Time
 }
 
-// TaskResult is how a task ended that did not fail.
+// TaskResult is the result of a successful task.
 type TaskResult struct {
 	UPID       codec.UPID
 	ExitStatus string
-	// Warnings is the number of warnings; then LogTail holds the log's last
-	// lines.
+	// Warnings is the number of warnings. If there are any, LogTail contains the last lines of the
+	// log.
 	Warnings int
 	LogTail  []string
 }
 
-// TaskSource says which tasks to list.
+// TaskSource selects which tasks to list.
 type TaskSource string
 
 // The sources of a task list.
@@ -58,14 +58,14 @@ const (
 	TasksAll    TaskSource = "all"
 )
 
-// TaskFilter narrows a task list. Zero fields do not.
+// TaskFilter filters a task list. Zero fields are ignored.
 type TaskFilter struct {
 	VMID       int
 	TypeFilter string
 	// Source defaults to all.
 	Source TaskSource
 	Since  time.Time
-	// Limit is the number of tasks at most (PVE's default: 50).
+	// Limit is the maximum number of tasks (PVE's default: 50).
 	Limit int
 }
 
@@ -81,8 +81,8 @@ func (s *TaskService) Status(ctx context.Context, upid codec.UPID) (TaskStatus, 
 	return TaskStatus{UPID: upid, Running: answer.Status == "running", ExitStatus: string(answer.ExitStatus)}, nil
 }
 
-// Log reads limit lines of a task's log from line start on (0 is the first),
-// and the number of lines there are.
+// Log reads up to limit lines of a task's log from the zero-based line start, and returns the total
+// number of lines.
 func (s *TaskService) Log(ctx context.Context, upid codec.UPID, start, limit int) (lines []string, total int, err error) {
 	query := url.Values{"start": {strconv.Itoa(start)}, "limit": {strconv.Itoa(limit)}}
 	var entries []struct {
@@ -101,8 +101,8 @@ func (s *TaskService) Log(ctx context.Context, upid codec.UPID, start, limit int
 	return lines, total, nil
 }
 
-// List reads a node's tasks, the newest first. Without Sys.Audit on the node
-// only one's own are listed.
+// List reads a node's tasks, newest first. Without Sys.Audit on the node, only the caller's own
+// tasks are listed.
 func (s *TaskService) List(ctx context.Context, node string, f TaskFilter) ([]Task, error) {
 	var entries []struct {
 		UPID    codec.UPID `json:"upid"`
@@ -116,7 +116,7 @@ func (s *TaskService) List(ctx context.Context, node string, f TaskFilter) ([]Ta
 	for i, entry := range entries {
 		tasks[i] = Task{UPID: entry.UPID, Status: entry.Status}
 		if entry.EndTime == 0 {
-			// A running task reads "RUNNING" or has no status.
+			// A running task has the status "RUNNING", or none.
 			tasks[i].Running, tasks[i].Status = true, ""
 			continue
 		}
@@ -125,13 +125,13 @@ func (s *TaskService) List(ctx context.Context, node string, f TaskFilter) ([]Ta
 	return tasks, nil
 }
 
-// Running lists the tasks that run on a node, of those that the token may see:
-// its own always. PVE lists a worker when it lets it begin, some milliseconds later
-// or earlier: who finds a stub and no task looks twice.
+// Running lists the running tasks on a node that the token can see, which always includes its own.
+// PVE lists a worker within a few milliseconds of starting it, so a caller that finds a stub but no
+// task must check twice.
 func (s *TaskService) Running(ctx context.Context, node, kind string) ([]codec.UPID, error) {
 	tasks, err := s.List(ctx, node, TaskFilter{TypeFilter: kind, Source: TasksActive})
 	if err != nil {
-		return nil, fmt.Errorf("look for tasks that run on %s: %w", node, err)
+		return nil, fmt.Errorf("list the running tasks on %s: %w", node, err)
 	}
 	var running []codec.UPID
 	for _, task := range tasks {
@@ -142,8 +142,8 @@ func (s *TaskService) Running(ctx context.Context, node, kind string) ([]codec.U
 	return running, nil
 }
 
-// WaitAll waits until no task of a kind runs on any node that is online, of those that the
-// token may see: the call that began one may have lost its answer. How they end is not told.
+// WaitAll waits until no visible task of a type is running on any online node, because the response
+// to the call that started one may have been lost. It does not report the tasks' results.
 func (s *TaskService) WaitAll(ctx context.Context, kind string) error {
 	nodes, err := s.c.Nodes.List(ctx)
 	if err != nil {
@@ -166,8 +166,8 @@ func (s *TaskService) WaitAll(ctx context.Context, kind string) error {
 	return nil
 }
 
-// Stop has PVE end a task. One's own can be stopped without a privilege, and one that has
-// ended stays as it is.
+// Stop stops a task. Stopping the caller's own task needs no privilege, and stopping a finished
+// task has no effect.
 func (s *TaskService) Stop(ctx context.Context, upid codec.UPID) error {
 	return s.c.call(ctx, http.MethodDelete, at("nodes", upid.Node, "tasks", upid.String()), nil, nil)
 }

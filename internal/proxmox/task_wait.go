@@ -11,9 +11,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// The pace of polling a task: quick at first, for most tasks take less than a
-// second, then ever slower. The end of a task is noticed late by a quarter of a
-// second at most in its first three, and then by a twelfth of its time.
+// Task polling starts fast, because most tasks take less than a second, and then slows down. The
+// end of a task is noticed within a quarter of a second during its first three seconds, and after
+// that within a twelfth of its duration.
 const (
 	firstPoll   = 100 * time.Millisecond
 	pollShare   = 12
@@ -21,20 +21,20 @@ const (
 	longPoll    = 2 * time.Second
 	longTask    = time.Minute
 	logInterval = 4 * time.Second
-	// logTail is the number of log lines told of a task that failed.
+	// logTail is the number of log lines reported for a failed task.
 	logTail = 20
 	// logPage is the number of log lines read at once for progress.
 	logPage = 500
 )
 
-// WaitOptions is what a wait may be given.
+// WaitOptions configures [TaskService.Wait].
 type WaitOptions struct {
-	// Progress receives the lines of the task's log as they appear, every few
-	// seconds. Without it no call is spent on the log of a task that goes well.
+	// Progress receives new lines of the task's log every few seconds. If it is nil, the log of a
+	// successful task is not read.
 	Progress func(line string)
 }
 
-// waiter follows one task.
+// waiter polls one task.
 type waiter struct {
 	tasks *TaskService
 	upid  codec.UPID
@@ -42,15 +42,14 @@ type waiter struct {
 
 	start   time.Time
 	lastLog time.Time
-	// lines is the number of log lines told so far.
+	// lines is the number of log lines reported so far.
 	lines int
 }
 
-// Wait polls until the task has ended. A failure is a [*apierrors.TaskError] with the end
-// of the log; an end with warnings is a success. When the context ends first,
-// the error is an [*apierrors.InterruptedError]: the task goes on. Lost connections, 5xx
-// answers and a restart of the node are survived as long as the context lives,
-// so give it a deadline.
+// Wait polls until the task ends. A failure is returned as a [*apierrors.TaskError] with the end of
+// the log; a task with warnings counts as successful. If the context ends first, Wait returns an
+// [*apierrors.InterruptedError] and the task keeps running. Wait tolerates lost connections, 5xx
+// responses and node restarts until the context ends, so give it a deadline.
 func (s *TaskService) Wait(ctx context.Context, upid codec.UPID, o WaitOptions) (TaskResult, error) {
 	now := s.c.Clock.Now()
 	w := &waiter{tasks: s, upid: upid, WaitOptions: o, start: now, lastLog: now}
@@ -73,7 +72,7 @@ func (s *TaskService) Wait(ctx context.Context, upid codec.UPID, o WaitOptions) 
 	}
 }
 
-// pause grows with the time that the task has taken.
+// pause returns the delay before the next poll, which grows with the task's duration.
 func (w *waiter) pause() time.Duration {
 	taken, longest := w.tasks.c.Clock.Now().Sub(w.start), shortPoll
 	if taken >= longTask {
@@ -82,8 +81,7 @@ func (w *waiter) pause() time.Duration {
 	return min(longest, max(firstPoll, taken/pollShare))
 }
 
-// progress tells the new lines of the log, if somebody wants to know and the
-// last look was a while ago.
+// progress reports new log lines, if there is a callback and the log was not read recently.
 func (w *waiter) progress(ctx context.Context) {
 	if w.Progress == nil || w.tasks.c.Clock.Now().Sub(w.lastLog) < logInterval {
 		return
@@ -92,14 +90,14 @@ func (w *waiter) progress(ctx context.Context) {
 	w.tell(ctx)
 }
 
-// flush tells the last lines of a task that was long enough to have told some.
+// flush reports the last lines of a task that ran long enough to report progress.
 func (w *waiter) flush(ctx context.Context) {
 	if w.Progress != nil && w.lines > 0 {
 		w.tell(ctx)
 	}
 }
 
-// tell gives up silently when the log cannot be read: progress is a courtesy.
+// tell reports new log lines. It ignores read errors, because progress is optional.
 func (w *waiter) tell(ctx context.Context) {
 	lines, _, err := w.tasks.Log(ctx, w.upid, w.lines, logPage)
 	if err != nil {
@@ -129,7 +127,7 @@ func (w *waiter) finish(ctx context.Context, exitStatus string) (TaskResult, err
 	return result, nil
 }
 
-// tail reads the log's last lines; without them the exit status must do.
+// tail returns the last lines of the log, or nil if it cannot be read.
 func (s *TaskService) tail(ctx context.Context, upid codec.UPID) []string {
 	lines, total, err := s.Log(ctx, upid, 0, logTail)
 	if err != nil {

@@ -15,32 +15,33 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
-// viewLife is how long what was read is good for.
+// viewLife is the default lifetime of a cache entry.
 const viewLife = 30 * time.Second
 
-// viewTimeout bounds a shared read: it outlives the caller that began it.
+// viewTimeout is the timeout of a shared read, which outlives the caller that started it.
 const viewTimeout = 2 * time.Minute
 
-// View is a picture of the cluster that all concurrent readers share: each list
-// is fetched once and lives for 30 seconds. The gate never reads it.
+// View is a cache of cluster state that all concurrent readers share. Each list is fetched once and
+// kept for 30 seconds. The gate never uses it.
 type View struct {
 	c *Client
 
 	mu      sync.Mutex
 	entries map[anyKey]*viewEntry
-	// swept is when entries that nobody asks for any more were last forgotten.
+	// swept is when expired entries were last removed.
 	swept time.Time
-	// expected is what this run makes.
+	// expected contains the objects that this run will create.
 	expected map[viewPlace]bool
 	// planned are the files that this run has yet to create.
 	planned map[viewPlace]PlannedFile
 }
 
-// viewKey is the key of what was read as a T, so that nobody else's answer is under it.
+// viewKey is the key of a cached T. The type parameter prevents collisions with values of other
+// types.
 type viewKey[T any] struct{ place viewPlace }
 
-// viewPlace says what was read; node is empty for what is of no one node, life 0
-// where it is [viewLife].
+// viewPlace identifies a cached value. node is empty for cluster-wide values, and life defaults to
+// [viewLife].
 type viewPlace struct {
 	what, node, id string
 	life           time.Duration
@@ -48,14 +49,14 @@ type viewPlace struct {
 
 func (k viewKey[T]) of() viewPlace { return k.place }
 
-// anyKey is a viewKey of whatever type.
+// anyKey is a viewKey of any type.
 type anyKey interface{ of() viewPlace }
 
-// viewEntry is a read and when it began.
+// viewEntry is a read and its start time.
 type viewEntry struct {
 	*sharedRead
 	start time.Time
-	// proven is set where it was read as part of a proof.
+	// proven is set if the value was read from a node with confirmed quorum.
 	proven bool
 }
 
@@ -63,19 +64,18 @@ func newView(c *Client) *View {
 	return &View{c: c, entries: map[anyKey]*viewEntry{}, expected: map[viewPlace]bool{}, planned: map[viewPlace]PlannedFile{}}
 }
 
-// Guests lists the guests that the token may see, VMs and containers.
+// Guests lists the VMs and containers that the token can see.
 func (v *View) Guests(ctx context.Context) ([]Resource, error) {
 	found, err := v.Census(ctx)
 	return found.Guests, err
 }
 
-// Census is what the cluster's own list tells, read once for all who ask within the view's
-// life.
+// Census returns the cluster's cached resource list.
 func (v *View) Census(ctx context.Context) (Census, error) {
 	return shared(ctx, v, viewKey[Census]{viewPlace{what: "guests"}}, v.c.census)
 }
 
-// Guest finds a guest by its id. Not found proves nothing, see
+// Guest looks up a guest by VMID. A miss does not prove that it does not exist: see
 // [ClusterService.VMIDFree].
 func (v *View) Guest(ctx context.Context, vmid int) (Resource, bool, error) {
 	found, err := v.Census(ctx)
@@ -89,8 +89,8 @@ func (v *View) Guest(ctx context.Context, vmid int) (Resource, bool, error) {
 	return found.Guests[place], true, nil
 }
 
-// Expect says that this run makes a "pool", a "storage", a "bridge" or an "HA group", on all
-// nodes or on some. What is planned later may name it.
+// Expect records that this run will create a "pool", "storage", "bridge" or "HA group" on the given
+// nodes, or on all if none is given. Resources that are planned later may then refer to it.
 func (v *View) Expect(what, name string, nodes ...string) {
 	if len(nodes) == 0 {
 		nodes = []string{""}
@@ -102,15 +102,16 @@ func (v *View) Expect(what, name string, nodes ...string) {
 	}
 }
 
-// Expects reports whether this run makes something, so that it may be missing on a node.
+// Expects reports whether this run will create an object on a node, in which case it need not exist
+// yet.
 func (v *View) Expects(what, name, node string) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return v.expected[viewPlace{what: what, id: name}] || v.expected[viewPlace{what: what, node: node, id: name}]
 }
 
-// PoolExists reports whether there is a pool, or will be. The cluster's list tells of those
-// that the token may see.
+// PoolExists reports whether a pool exists or is planned. Pools that the token can see are found in
+// the cached resource list.
 func (v *View) PoolExists(ctx context.Context, id string) (bool, error) {
 	if v.Expects("pool", id, "") {
 		return true, nil
@@ -122,15 +123,15 @@ func (v *View) PoolExists(ctx context.Context, id string) (bool, error) {
 	return shared(ctx, v, viewKey[bool]{viewPlace{what: "pool", id: id}}, func(ctx context.Context) (bool, error) { return v.c.Pools.Exists(ctx, id) })
 }
 
-// SeesPool reports whether the cluster's list tells which guests are in a pool: only to
-// who may see the pool.
+// SeesPool reports whether the token can see a pool. Only then does the resource list show which
+// guests are in it.
 func (v *View) SeesPool(ctx context.Context, id string) bool {
 	found, err := v.Census(ctx)
 	return err == nil && found.pools[id]
 }
 
-// LiveGuests is the live state of the guests of one kind on a node, by vmid.
-// The map is shared: it is not to be changed.
+// LiveGuests returns the live status of a node's guests of one kind, by VMID. The map is shared and
+// must not be modified.
 func (v *View) LiveGuests(ctx context.Context, node string, kind guestconfig.Kind) (map[int]GuestStatus, error) {
 	key := viewKey[map[int]GuestStatus]{viewPlace{what: "live", node: node, id: string(kind)}}
 	return shared(ctx, v, key, func(ctx context.Context) (map[int]GuestStatus, error) {
@@ -146,10 +147,10 @@ func (v *View) LiveGuests(ctx context.Context, node string, kind guestconfig.Kin
 	})
 }
 
-// Current corrects the name and the template flag of a guest in the cluster's list by its
-// node's list. The cluster's are what pvestatd last told of the id: for ten seconds, and
-// longer on a busy node, a new guest has none, or those of the guest that had its id before.
-// A guest that its node does not list has no name. One whose node does not answer stays as it is.
+// Current corrects a guest's name and template flag from its node's list. The cluster's list has
+// what pvestatd last reported for the VMID: for ten seconds, or longer on a busy node, a new guest
+// has no values, or those of the VMID's previous guest. A guest that its node does not list gets an
+// empty name. If the node does not respond, the guest is returned unchanged.
 func (v *View) Current(ctx context.Context, guest Resource) (Resource, error) {
 	live, err := v.LiveGuests(ctx, guest.Node, guestconfig.Kind(guest.Type))
 	if apierrors.IsUnavailable(err) && ctx.Err() == nil {
@@ -164,10 +165,10 @@ func (v *View) Nodes(ctx context.Context) ([]Node, error) {
 	return shared(ctx, v, viewKey[[]Node]{viewPlace{what: "nodes"}}, v.c.Nodes.List)
 }
 
-// tagStyleLife is how long the cluster's tag-style is good for, which hardly ever changes.
+// tagStyleLife is the cache lifetime of the cluster's tag-style, which rarely changes.
 const tagStyleLife = time.Hour
 
-// TagsKeepCase is [ClusterService.TagsKeepCase], asked once for all guests.
+// TagsKeepCase is the cached form of [ClusterService.TagsKeepCase].
 func (v *View) TagsKeepCase(ctx context.Context) (bool, error) {
 	return shared(ctx, v, viewKey[bool]{viewPlace{what: "tag style", life: tagStyleLife}}, v.c.Cluster.TagsKeepCase)
 }
@@ -179,27 +180,26 @@ func (v *View) Storages(ctx context.Context, node string) ([]NodeStorage, error)
 	})
 }
 
-// StorageConfigs lists the storages that the token may see, whatever node they
-// are on.
+// StorageConfigs lists the storages that the token can see, on all nodes.
 func (v *View) StorageConfigs(ctx context.Context) ([]StorageConfig, error) {
 	return shared(ctx, v, viewKey[[]StorageConfig]{viewPlace{what: "storage configs"}}, v.c.Storage.Configs)
 }
 
-// Bridges lists what guests on a node may be attached to.
+// Bridges lists the bridges and VNets on a node that guests can be attached to.
 func (v *View) Bridges(ctx context.Context, node string) ([]Interface, error) {
 	return shared(ctx, v, viewKey[[]Interface]{viewPlace{what: "bridges", node: node}}, func(ctx context.Context) ([]Interface, error) {
 		return v.c.Nodes.Bridges(ctx, node)
 	})
 }
 
-// Appliances names the container templates that a node can load from PVE's own list.
+// Appliances lists the container templates that a node can download from PVE's appliance index.
 func (v *View) Appliances(ctx context.Context, node string) ([]string, error) {
 	return shared(ctx, v, viewKey[[]string]{viewPlace{what: "appliances", node: node}}, func(ctx context.Context) ([]string, error) {
 		return v.c.Nodes.Appliances(ctx, node)
 	})
 }
 
-// CPUModels names the processors that VMs on a node may have.
+// CPUModels lists the CPU models available to VMs on a node.
 func (v *View) CPUModels(ctx context.Context, node string) ([]string, error) {
 	return shared(ctx, v, viewKey[[]string]{viewPlace{what: "processors", node: node}}, func(ctx context.Context) ([]string, error) {
 		return v.c.Nodes.CPUModels(ctx, node)
@@ -208,21 +208,21 @@ func (v *View) CPUModels(ctx context.Context, node string) ([]string, error) {
 
 var permissionsKey = viewKey[Permissions]{viewPlace{what: "permissions"}}
 
-// Permissions are the token's own privileges on all paths. They are shared: not
-// to be changed.
+// Permissions returns the token's own privileges on all paths. The result is shared and must not be
+// modified.
 func (v *View) Permissions(ctx context.Context) (Permissions, error) {
 	return shared(ctx, v, permissionsKey, func(ctx context.Context) (Permissions, error) {
 		return v.c.Access.Permissions(ctx, "")
 	})
 }
 
-// VMConfig is [View.GuestConfig] of a VM, for templates.
+// VMConfig is [View.GuestConfig] for a VM. It is used for templates.
 func (v *View) VMConfig(ctx context.Context, node string, vmid int) (*guestconfig.Config, error) {
 	return v.GuestConfig(ctx, guestconfig.KindVM, node, vmid)
 }
 
-// GuestConfig is a guest's configuration, which may be 30 seconds old. It is
-// shared: not to be changed.
+// GuestConfig returns a guest's configuration, which may be 30 seconds old. It is shared and must
+// not be modified.
 func (v *View) GuestConfig(ctx context.Context, kind guestconfig.Kind, node string, vmid int) (*guestconfig.Config, error) {
 	return shared(ctx, v, configKey(kind, node, vmid), func(ctx context.Context) (*guestconfig.Config, error) {
 		return v.c.Guests(kind).Config(ctx, node, vmid)
@@ -233,8 +233,8 @@ func configKey(kind guestconfig.Kind, node string, vmid int) viewKey[*guestconfi
 	return viewKey[*guestconfig.Config]{viewPlace{what: "config", node: node, id: string(kind) + "/" + strconv.Itoa(vmid)}}
 }
 
-// Seen is [View.GuestConfig] where it was read a moment ago, as every refresh does. It
-// makes no call.
+// Seen is like [View.GuestConfig], but returns only a cached value and makes no call. Every refresh
+// caches one.
 func (v *View) Seen(kind guestconfig.Kind, node string, vmid int) (config *guestconfig.Config, seen bool) {
 	v.mu.Lock()
 	key := configKey(kind, node, vmid)
@@ -247,7 +247,7 @@ func (v *View) Seen(kind guestconfig.Kind, node string, vmid int) (config *guest
 	return config, seen && entry.err == nil
 }
 
-// keep has the view tell what was read without it.
+// keep caches a value that was read outside the view.
 func keep[T any](v *View, key viewKey[T], value T) {
 	entry := &viewEntry{start: v.c.Clock.Now(), sharedRead: &sharedRead{done: make(chan struct{}), value: value}}
 	close(entry.done)
@@ -256,9 +256,9 @@ func keep[T any](v *View, key viewKey[T], value T) {
 	v.entries[key] = entry
 }
 
-// Drop forgets the guests of a node, live states and configurations, and what the
-// cluster, HA and replication say of all guests, after a change. A read that is under way serves
-// those who wait for it and nobody who comes later.
+// Drop invalidates the live statuses and configurations of a node's guests after a change, along
+// with the cluster-wide guest, HA and replication lists. A read in progress still serves its
+// current waiters, but no later callers.
 func (v *View) Drop(node string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -271,8 +271,7 @@ func (v *View) Drop(node string) {
 	}
 }
 
-// dropGuest is [View.Drop] after a change of one guest, of which nothing is good
-// any more.
+// dropGuest is like [View.Drop], and also invalidates the changed guest's drives and snapshots.
 func (v *View) dropGuest(node string, vmid int) {
 	v.Drop(node)
 	v.mu.Lock()
@@ -281,8 +280,8 @@ func (v *View) dropGuest(node string, vmid int) {
 	delete(v.entries, snapshotsKey(node, vmid))
 }
 
-// dropTask is [View.Drop] after a task, whose id is most often that of its guest:
-// what was read while it ran may be of before.
+// dropTask is [View.Drop] after a task, whose ID is usually its guest's VMID. Values read while the
+// task ran may be stale.
 func (v *View) dropTask(upid codec.UPID) {
 	vmid, _ := strconv.Atoi(upid.ID)
 	v.dropGuest(upid.Node, vmid)
@@ -291,17 +290,17 @@ func (v *View) dropTask(upid codec.UPID) {
 	}
 }
 
-// dropPermissions forgets what the token may do, after a guest was made or joined another
-// pool: PVE names each member of a pool by itself.
+// dropPermissions invalidates the token's privileges after a guest is created or changes pools,
+// because PVE lists each pool member as a separate path.
 func (v *View) dropPermissions() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	delete(v.entries, permissionsKey)
 }
 
-// shared reads once for all who ask at the same time or within the view's life.
-// An error is told to those who wait and then forgotten. A proof takes only what was read
-// for a proof.
+// shared loads a value once for all concurrent callers and caches it. An error is returned to the
+// current waiters but not cached. A caller that requires quorum gets only a value that was read
+// with quorum.
 func shared[T any](ctx context.Context, v *View, key viewKey[T], load func(context.Context) (T, error)) (T, error) {
 	v.mu.Lock()
 	now := v.c.Clock.Now()
@@ -316,8 +315,8 @@ func shared[T any](ctx context.Context, v *View, key viewKey[T], load func(conte
 	return awaitRead[T](ctx, entry.sharedRead)
 }
 
-// sweep forgets what is too old to be told, once in a view's life: a provider that
-// runs on and on does not keep the configuration of every guest that it ever read.
+// sweep removes expired entries, at most once per viewLife, so that a long-running provider does
+// not keep the configuration of every guest that it ever read.
 func (v *View) sweep(now time.Time) {
 	if now.Sub(v.swept) < viewLife {
 		return
@@ -326,17 +325,17 @@ func (v *View) sweep(now time.Time) {
 	maps.DeleteFunc(v.entries, func(key anyKey, entry *viewEntry) bool { return !entry.fresh(key, now) })
 }
 
-// fresh reports whether what was read may be told still.
+// fresh reports whether the entry has not expired.
 func (e *viewEntry) fresh(key anyKey, now time.Time) bool {
 	return now.Sub(e.start) < cmp.Or(key.of().life, viewLife)
 }
 
-// flight shares a read among all who ask before it begins, so that nobody gets an answer
-// that is older than the question. Who asks while it runs waits for the next one.
+// flight shares a read among all callers that arrive before it starts, so that no result is older
+// than the call. Callers that arrive while it runs wait for the next read.
 type flight[T any] struct {
 	mu      sync.Mutex
 	last    *sharedRead
-	waiting bool // last has not begun.
+	waiting bool // last has not started.
 }
 
 func (f *flight[T]) do(ctx context.Context, load func(context.Context) (T, error)) (T, error) {
@@ -355,15 +354,15 @@ func (f *flight[T]) do(ctx context.Context, load func(context.Context) (T, error
 	return awaitRead[T](ctx, read)
 }
 
-// sharedRead is one read for many callers, under way until done is closed.
+// sharedRead is one read for many callers. It is in progress until done is closed.
 type sharedRead struct {
 	done  chan struct{}
 	value any
 	err   error
 }
 
-// beginRead loads once the read before it, if any, has ended. It outlives ctx: the first
-// caller may be cancelled while others still wait.
+// beginRead calls load once the previous read, if any, has ended. The read outlives ctx, because
+// the first caller may be canceled while others are still waiting.
 func beginRead[T any](ctx context.Context, before *sharedRead, load func(context.Context) (T, error)) *sharedRead {
 	read := &sharedRead{done: make(chan struct{})}
 	go func() {
@@ -402,12 +401,12 @@ func (r *sharedRead) ended() bool {
 // PlannedFile is a file that this run will download or upload. Guests that are planned
 // after it may refer to it before it exists.
 type PlannedFile struct {
-	// Node is the node that gets the file; "" for all nodes, as on a shared storage.
+	// Node is the node that gets the file, or "" for all nodes, as on shared storage.
 	Node  string
 	VolID string
-	// DiskSize is the virtual size of a disk image in bytes; 0 where it is not known.
+	// DiskSize is the virtual size of a disk image in bytes, or 0 if unknown.
 	DiskSize int64
-	// Replaces is set where the file takes the place of one with the same volume id.
+	// Replaces is set if the file replaces one with the same volume ID.
 	Replaces bool
 }
 
@@ -445,8 +444,8 @@ func (v *View) PlannedFile(node, volid string) (PlannedFile, bool) {
 	return file, planned
 }
 
-// UnplanFile ends [View.PlanFile] once the file was created, or could not be: from then on
-// the storage is asked.
+// UnplanFile undoes [View.PlanFile] once creating the file has succeeded or failed. Later lookups
+// query the storage.
 func (v *View) UnplanFile(node, volid string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -13,8 +13,8 @@ import (
 // VMService reads and changes VMs.
 type VMService struct{ GuestService }
 
-// MakeTemplate turns a stopped VM into a template, and its volumes into base images, for
-// good. Proxmox VE renames every volume, so the permission has to cover them all.
+// MakeTemplate irreversibly converts a stopped VM to a template, and its volumes to base images.
+// Proxmox VE renames every volume, so the permission must cover them all.
 func (s *VMService) MakeTemplate(ctx context.Context, volumes *OwnedVolumes) (codec.UPID, error) {
 	own, slots := volumes.open()
 	if own == nil || len(slots) != len(own.Config().Volumes()) {
@@ -23,19 +23,19 @@ func (s *VMService) MakeTemplate(ctx context.Context, volumes *OwnedVolumes) (co
 	return s.task(ctx, own, http.MethodPost, []string{"template"}, url.Values{}, undigested)
 }
 
-// CreateVMRequest asks for a new VM that is no clone.
+// CreateVMRequest describes a new VM that is not a clone.
 type CreateVMRequest struct {
 	Node              string
 	VMID              int
 	Name, Description string
-	// Settings are configuration keys, volumes among them.
+	// Settings are configuration keys, including volumes.
 	Settings map[string]string
 	Pool     string
 }
 
-// Create starts the making of a VM. No guest of that id may exist, so it needs no
-// permission of the gate; an id outside the client's range is refused before any
-// call. The task carries the new VM's id.
+// Create starts creating a VM. The VMID must be unused, so no permission from the gate is needed. A
+// VMID outside the client's range is rejected before any call. The task's UPID contains the new
+// VM's VMID.
 func (s *VMService) Create(ctx context.Context, r CreateVMRequest) (codec.UPID, error) {
 	if allowed := s.c.VMIDRange(); !allowed.Contains(r.VMID) {
 		return codec.UPID{}, &OutOfRangeError{VMID: r.VMID, Range: allowed}
@@ -59,11 +59,10 @@ func (s *VMService) UpdateAsync(ctx context.Context, own *Owned, u ConfigUpdate)
 	return s.task(ctx, own, http.MethodPost, []string{"config"}, params, digested)
 }
 
-// RegenerateCloudInit makes the image in a VM's cloud-init drive anew, of the
-// configuration in force, and gives it to a running VM, whose system reads it
-// when it boots the next time. A VM without such a drive is left as it is. PVE
-// does the same at each start. It needs VM.Config.Cloudinit, also where
-// VM.Config.Network was enough to write what is in the image.
+// RegenerateCloudInit rebuilds the image in a VM's cloud-init drive from the current configuration,
+// as PVE does at each start. A running VM gets the new image and reads it at its next boot. A VM
+// without such a drive is unchanged. It needs VM.Config.Cloudinit, even if VM.Config.Network was
+// enough to write the settings in the image.
 func (s *VMService) RegenerateCloudInit(ctx context.Context, own *Owned) error {
 	granted, err := s.grantOf(own)
 	if err != nil {
@@ -72,9 +71,9 @@ func (s *VMService) RegenerateCloudInit(ctx context.Context, own *Owned) error {
 	return s.c.call(granted.guard(ctx, nil), http.MethodPut, s.path(granted.node, granted.vmid, "cloudinit"), nil, nil)
 }
 
-// MoveDisk copies a disk's volume to another storage or into another format,
-// or both, and removes the source. Format "" is the storage's choice. PVE
-// refuses it where a snapshot holds the source.
+// MoveDisk copies a disk's volume to another storage, another format or both, and deletes the
+// source. If format is "", the storage chooses. PVE rejects this if a snapshot references the
+// source.
 func (s *VMService) MoveDisk(ctx context.Context, volume *OwnedVolume, storage, format string) (codec.UPID, error) {
 	own, slot := volume.open()
 	params := url.Values{"disk": {slot}, "storage": {storage}, "delete": {codec.FormatBool(true)}}
