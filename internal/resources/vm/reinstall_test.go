@@ -14,7 +14,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// reinstallable is a running VM with a system disk, a kept disk and a scratch disk.
+// reinstallable configures a running VM with a system disk, a kept disk and a scratch disk.
 func reinstallable(template any, trigger any, more block) block {
 	return config(merged(block{
 		"template": template, "power": nil, "node": "pve1", "storage": "local-lvm", "reinstall": block{"keep": []any{"scsi1"}, "trigger": trigger},
@@ -22,7 +22,7 @@ func reinstallable(template any, trigger any, more block) block {
 	}, more))
 }
 
-// volumesOfVM are the ids of the volumes that VM 20000 owns on a storage of pve1, sorted.
+// volumesOfVM returns the sorted IDs of the volumes that VM 20000 owns on a storage of pve1.
 func (d *device) volumesOfVM(t *testing.T, storage string) []string {
 	t.Helper()
 	var listed []struct {
@@ -171,8 +171,8 @@ func TestReinstallIsRejectedInThePlan(t *testing.T) {
 	d.refused(t, reinstallable(9000, "2", nil), "it is protected")
 }
 
-// TestReinstallResumes ends a reinstall at each of its changing calls, and goes on with the same
-// configuration, with the one before, or with a third one.
+// TestReinstallResumes fails a reinstall at each of its mutating calls, and continues with the
+// same, the previous or a third configuration.
 func TestReinstallResumes(t *testing.T) {
 	t.Parallel()
 	const vm = "/nodes/pve1/qemu/20000"
@@ -225,7 +225,7 @@ func TestReinstallWhoseCopyFails(t *testing.T) {
 	d.State.Want(t, block{"status": "running"})
 }
 
-// failReinstall ends a reinstall at a call, and refreshes.
+// failReinstall fails a reinstall at a call, and refreshes.
 func (d *device) failReinstall(t *testing.T, config block, method, path string) {
 	t.Helper()
 	fix := d.lab.Spoil(t, pvelab.Fault{Method: method, Path: "/nodes/pve1/qemu/20000" + path, Status: http.StatusBadRequest, Text: "injected"})

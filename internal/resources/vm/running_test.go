@@ -10,7 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestAttach gives a volume that was detached a slot again, with what is on it.
+// TestAttach reattaches a detached volume, with its data.
 func TestAttach(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -38,8 +38,8 @@ func TestAttach(t *testing.T) {
 	}
 }
 
-// TestPendingOnlyDisks: a disk that somebody has added and that waits for the next
-// start is unknown, too.
+// TestPendingOnlyDisks checks that a manually added disk counts as unknown even while it is only
+// pending.
 func TestPendingOnlyDisks(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -56,7 +56,8 @@ func TestPendingOnlyDisks(t *testing.T) {
 	}
 }
 
-// TestDisksOfARunningVM: all is done in place, nothing waits, nothing restarts.
+// TestDisksOfARunningVM checks that disk changes apply in place, without pending changes or a
+// restart.
 func TestDisksOfARunningVM(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -86,8 +87,8 @@ func TestDisksOfARunningVM(t *testing.T) {
 	d.refused(t, config(block{"power": nil, "disks": block{}, "cpu": block{"cores": 2}}), "scsi0 cannot be removed")
 }
 
-// TestRestartOfWhatWasStartedByHand: a power that is configured as stopped, and not
-// enforced, keeps no VM from its restart that somebody has started.
+// TestRestartOfWhatWasStartedByHand checks that a manually started VM is restarted for pending
+// changes, although power is configured as stopped and not enforced.
 func TestRestartOfWhatWasStartedByHand(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -102,7 +103,7 @@ func TestRestartOfWhatWasStartedByHand(t *testing.T) {
 	}
 }
 
-// TestDevicesThatCannotBeRemoved: PVE would take these away without a word.
+// TestDevicesThatCannotBeRemoved covers removals that PVE would accept silently.
 func TestDevicesThatCannotBeRemoved(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -129,16 +130,16 @@ func TestDevicesThatCannotBeRemoved(t *testing.T) {
 	} {
 		d.refused(t, with(refusal.changes), refusal.words...)
 	}
-	// What is no longer configured takes nothing away, nor does all the rest stand
-	// in the way.
+	// A setting that is no longer configured removes no device, and blocks none of the other
+	// changes.
 	d.apply(t, with(block{"cloud_init": nil, "boot_order": []any{"scsi1"}, "network": block{"net0": block{"link_down": true}}}))
 	d.has(t, map[string]string{"ciuser": "", "ide2": "shared-nfs:20000/vm-20000-cloudinit.qcow2,media=cdrom,size=4M", "net1": ""})
 	d.apply(t, with(block{"cloud_init": nil, "boot_order": []any{"scsi1"}, "disks": block{"scsi1": block{}}, "cdrom": drive}))
 	d.has(t, map[string]string{"scsi0": "", "ide2": "none,media=cdrom"})
 }
 
-// TestResizeSurvivesPendingChanges: a change of a disk that waits for the next start
-// holds the size of before, and takes nothing back of what the disk grew by.
+// TestResizeSurvivesPendingChanges checks that a pending disk change, which contains the old size,
+// does not undo a resize.
 func TestResizeSurvivesPendingChanges(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -165,7 +166,7 @@ func TestResizeSurvivesPendingChanges(t *testing.T) {
 		t.Errorf("scsi0 is %s", grown)
 	}
 
-	// Where that has happened before: growing it to what it has changes nothing.
+	// If that has already happened, growing the disk to its actual size changes nothing.
 	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"scsi0": strings.Replace(grown, "size=7G", "size=5G", 1)}))
 	if diagnostics := d.Refresh(t); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
@@ -174,7 +175,7 @@ func TestResizeSurvivesPendingChanges(t *testing.T) {
 	d.has(t, map[string]string{"scsi0": grown})
 }
 
-// uptimeTask is the last task that started the guest.
+// uptimeTask returns the last task that started the guest.
 func (d *device) uptimeTask(t *testing.T) string {
 	t.Helper()
 	var tasks []struct {
@@ -187,7 +188,7 @@ func (d *device) uptimeTask(t *testing.T) string {
 	return tasks[0].UPID
 }
 
-// awaitBoot waits for the guest's system, without which nothing is unplugged.
+// awaitBoot waits for the guest's operating system, which hot-unplugging requires.
 func (d *device) awaitBoot(t *testing.T) {
 	t.Helper()
 	for range 1000 {
@@ -198,8 +199,8 @@ func (d *device) awaitBoot(t *testing.T) {
 	t.Fatal("the agent never answers")
 }
 
-// TestRejectedChangeIsReverted: PVE keeps what it refuses to do on a running VM
-// pending, until somebody stops the VM.
+// TestRejectedChangeIsReverted covers a change that PVE rejects on a running VM, which would
+// otherwise stay pending until the VM is stopped.
 func TestRejectedChangeIsReverted(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -220,7 +221,8 @@ func TestRejectedChangeIsReverted(t *testing.T) {
 	d.has(t, map[string]string{"scsi1": "local-lvm:vm-20000-disk-0,size=1G", "boot": "order=scsi0;scsi1"})
 }
 
-// TestOffWhereUnknown: PVE refuses even ssd=0 for a virtio disk.
+// TestOffWhereUnknown checks that a disabled option is omitted on a bus that lacks it: PVE rejects
+// even ssd=0 for a virtio disk.
 func TestOffWhereUnknown(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")

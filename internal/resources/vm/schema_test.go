@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 )
 
-// resourceSchema is the schema, validated as Terraform would.
+// resourceSchema returns the schema, validated as Terraform would.
 func resourceSchema(t *testing.T) resource.SchemaResponse {
 	t.Helper()
 	var resp resource.SchemaResponse

@@ -8,8 +8,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestSecretsAreKeptNowhere: what is write-only reaches the guest, and is in no
-// plan and no state, whether it is made, changed, read or fails.
+// TestSecretsAreKeptNowhere checks that write-only values reach the guest, and appear in no plan or
+// state after a create, update, read or failure.
 func TestSecretsAreKeptNowhere(t *testing.T) {
 	t.Parallel()
 	const password = "correct-horse-7-battery"

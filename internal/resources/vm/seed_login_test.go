@@ -11,8 +11,8 @@ import (
 
 const publicKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJvTMTGwmHcyJPmcUbnWeYn7NcGVRmVOSeXCLyZAfKXy me@example"
 
-// TestSeedLogin: a password in a seed is in no state, makes the same image from the same
-// inputs, and is taken over by the guest when its version changes.
+// TestSeedLogin checks that a seed's password is not in the state, that the same inputs produce the
+// same image, and that the guest gets the password when its version changes.
 func TestSeedLogin(t *testing.T) {
 	t.Parallel()
 	const password = "correct-horse-7-battery"
@@ -29,14 +29,14 @@ func TestSeedLogin(t *testing.T) {
 	}
 	first, instance := d.image(t), d.State.At(t, "seed")["instance_id"]
 
-	// One that is lost is made again, to the byte.
+	// A deleted image is recreated byte for byte.
 	protocol.Must(t, d.lab.Hand.DeleteImage(t.Context(), "pve1", first))
 	d.Refresh(t)
 	d.apply(t, login(password, 1, nil))
 	if again := d.image(t); again != first || d.State.At(t, "seed")["instance_id"] != instance {
 		t.Errorf("the same inputs give %s, and gave %s", again, first)
 	}
-	// An imported guest's is recognised.
+	// An imported guest's seed is recognized.
 	imported, diagnostics := d.lab.Import(t, "proxmox_vm", "", block{"vmid": 20000})
 	if imported == nil {
 		t.Fatal(diagnostics)
@@ -53,8 +53,8 @@ func TestSeedLogin(t *testing.T) {
 	}
 }
 
-// TestSeedsOfOtherSystems: what is not cloud-init's passes, and leaves no room for what
-// only cloud-init would hear of.
+// TestSeedsOfOtherSystems checks that user data for systems other than cloud-init is accepted, but
+// not together with settings that only cloud-init reads.
 func TestSeedsOfOtherSystems(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")

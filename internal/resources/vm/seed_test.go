@@ -12,7 +12,7 @@ import (
 
 const script = "#!/bin/sh\n"
 
-// seeded is a VM with a seed of some attributes.
+// seeded configures a VM with a seed that has the given attributes.
 func seeded(seed block, attributes block) block {
 	all := block{"storage": "seeds", "user_data": script}
 	maps.Copy(all, seed)
@@ -21,14 +21,14 @@ func seeded(seed block, attributes block) block {
 	return vm
 }
 
-// image is the volume id of the VM's seed.
+// image returns the volume ID of the VM's seed.
 func (d *device) image(t *testing.T) string {
 	t.Helper()
 	volid, _ := d.State.At(t, "seed")["volume_id"].(string)
 	return volid
 }
 
-// wantImages wants these images on the storage for seeds, and no others.
+// wantImages checks that the seed storage has exactly these images.
 func wantImages(t *testing.T, lab *protocol.Lab, want ...string) {
 	t.Helper()
 	images, err := lab.Hand.Images(t.Context(), "pve1", "seeds")
@@ -58,7 +58,7 @@ func sameSet(a, b []string) bool {
 	return true
 }
 
-// destroy plans and makes the destruction.
+// destroy plans and applies a destroy.
 func destroy(t *testing.T, r *protocol.Resource) protocol.Diagnostics {
 	t.Helper()
 	plan, diagnostics := r.Plan(t, nil)
@@ -68,15 +68,14 @@ func destroy(t *testing.T, r *protocol.Resource) protocol.Diagnostics {
 	return append(diagnostics, plan.Apply(t)...)
 }
 
-// TestSeedOfAVMThatIsGone: the VM stays in the state for as long as its image is
-// there, so that a destroy or a replacement deletes it.
+// TestSeedOfAVMThatIsGone checks that a deleted VM stays in the state while its image exists, so
+// that a destroy or a replacement deletes the image.
 func TestSeedOfAVMThatIsGone(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		// after is what else happens by hand.
+		// after makes further manual changes.
 		after func(t *testing.T, d *device, volid string)
-		// kept is whether the VM stays in the state; refuses are the words that
-		// refuse to destroy it.
+		// kept is whether the VM stays in the state. refuses is the expected error of the destroy.
 		kept    bool
 		refuses string
 		left    bool
@@ -138,8 +137,8 @@ func TestSeedOfAVMThatIsGone(t *testing.T) {
 	}
 }
 
-// TestSeedOfACopy: an image that a copy of the VM came to hold is not deleted
-// when the VM gets another one.
+// TestSeedOfACopy checks that an image that a copy of the VM uses is not deleted when the VM gets a
+// new one.
 func TestSeedOfACopy(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -155,8 +154,8 @@ func TestSeedOfACopy(t *testing.T) {
 	wantImages(t, d.lab)
 }
 
-// TestSeedOutOfItsDrive: an image that somebody took out of its drive goes with the
-// VM all the same, and is put back by an apply.
+// TestSeedOutOfItsDrive checks that a manually ejected image is still deleted with the VM, and is
+// reinserted by an apply.
 func TestSeedOutOfItsDrive(t *testing.T) {
 	t.Parallel()
 	for name, back := range map[string]bool{"destroyed": false, "put back, then destroyed": true} {
@@ -182,16 +181,16 @@ func TestSeedOutOfItsDrive(t *testing.T) {
 	}
 }
 
-// TestSeedReplacedByHand: an image that somebody put in the place of the seed is
-// noticed, also where it has the same size.
+// TestSeedReplacedByHand checks that a manually replaced image is detected, even if it has the same
+// size.
 func TestSeedReplacedByHand(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	d.apply(t, seeded(nil, nil))
 	volid, size := d.image(t), int(d.State.At(t, "seed")["size"].(float64))
-	d.lab.Clock().Skew(time.Minute) // PVE tells seconds.
+	d.lab.Clock().Skew(time.Minute) // PVE reports whole seconds.
 	protocol.Must(t, d.lab.Hand.UploadImage(t.Context(), "pve1", volid, make([]byte, size)))
-	d.lab.NextRun(t) // Within a run the list of images is kept for a while.
+	d.lab.NextRun(t) // The list of images is cached for a while within a run.
 	if told := d.Refresh(t).Warnings(); len(told) != 1 || !strings.Contains(told[0].Summary, "was changed outside Terraform") {
 		t.Fatalf("the refresh says %v", told)
 	}
@@ -199,8 +198,8 @@ func TestSeedReplacedByHand(t *testing.T) {
 	wantImages(t, d.lab, volid)
 }
 
-// TestSeedOfAKilledRun: an image of the VM that no state knows goes with it, and
-// one of another VM does not.
+// TestSeedOfAKilledRun checks that an image of the VM that no state records is deleted with it, and
+// that another VM's image is not.
 func TestSeedOfAKilledRun(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -217,8 +216,8 @@ func TestSeedOfAKilledRun(t *testing.T) {
 	wantImages(t, d.lab, theirs)
 }
 
-// TestSeedOfALostVM: a VM that is gone without this provider is not forgotten as long
-// as an image of it is left, though no state knows that.
+// TestSeedOfALostVM checks that a VM deleted outside Terraform stays in the state while one of its
+// images remains, even one that no state records.
 func TestSeedOfALostVM(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -238,8 +237,8 @@ func TestSeedOfALostVM(t *testing.T) {
 	wantImages(t, d.lab)
 }
 
-// TestSeedBesideANodeThatIsAway: a VM's own seed is meant for nobody else, so that
-// it goes with the VM whatever VMs cannot be asked.
+// TestSeedBesideANodeThatIsAway checks that a VM's own seed, which is not meant for other VMs, is
+// deleted with it even if some VMs cannot be checked.
 func TestSeedBesideANodeThatIsAway(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -255,8 +254,7 @@ func TestSeedBesideANodeThatIsAway(t *testing.T) {
 	}
 }
 
-// TestSeedThatIsHeld: a running VM that does not let go of its seed keeps it,
-// whoever wants to have it.
+// TestSeedThatIsHeld checks that a running VM keeps its seed if the eject fails.
 func TestSeedThatIsHeld(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -280,12 +278,12 @@ func TestSeedThatIsHeld(t *testing.T) {
 	wantImages(t, d.lab)
 }
 
-// TestSharedSeedThatIsHeld is the same of a seed of its own: it is taken out of
-// a running VM's drive, and refused with the VM's name where that fails.
+// TestSharedSeedThatIsHeld is the same for a standalone seed. It is ejected from a running VM's
+// drive, and if that fails, the error names the VM.
 func TestSharedSeedThatIsHeld(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		// slot is the drive: one that the template has, and one that waits for the
+		// slot is the drive: either one that the template has, or one that is pending until the
 		// next start.
 		slot, empty string
 		held        bool
@@ -332,7 +330,7 @@ func TestSharedSeedThatIsHeld(t *testing.T) {
 	}
 }
 
-// TestSeedParts: the parts may be objects and secrets, and mean the same image.
+// TestSeedParts checks that parts given as objects or as secrets produce the same image.
 func TestSeedParts(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -383,8 +381,8 @@ func texts(list any) []string {
 	return out
 }
 
-// TestSeedLimit: files that are too much together are refused in the plan, of a
-// VM that is to be made too.
+// TestSeedLimit checks that the plan rejects files whose combined size is too large, even for a VM
+// that does not exist yet.
 func TestSeedLimit(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -395,7 +393,8 @@ func TestSeedLimit(t *testing.T) {
 	d.refused(t, seeded(both, nil), "33554452 bytes together")
 }
 
-// TestImportedSeedHidesCloudInit: a configuration that is generated from an import cannot have both.
+// TestImportedSeedHidesCloudInit checks that an import does not set both, which would make a
+// generated configuration invalid.
 func TestImportedSeedHidesCloudInit(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")

@@ -10,8 +10,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestOddSpellings holds for each setting of the table, and each group at any depth:
-// what passes the plan is applied, and then there is nothing left to plan.
+// TestOddSpellings checks, for each setting and each nested group in the table, that any value that
+// passes the plan can be applied and then plans empty.
 func TestOddSpellings(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLabOf(t, pvelab.Options{Speed: 1000}, provider.New("test")(), "full", protocol.Object{
@@ -22,7 +22,7 @@ func TestOddSpellings(t *testing.T) {
 	spelling.Try(t, workers, func() *protocol.Resource { return lab.Manage(t, "proxmox_vm") }, base, spelling.Cases(vm.Table, oddSamples()))
 }
 
-// oddSamples are those of random configurations, and the slots that are tried.
+// oddSamples returns the samples of the random configurations, plus the slots to test.
 func oddSamples() spelling.Samples {
 	samples := spelling.Samples{
 		"disks": spelling.Slot{Name: "scsi5", Beside: protocol.Object{"size_gib": 1.0}}, "disks.size_gib": 1.5, "disks.storage": "local-lvm",

@@ -12,8 +12,7 @@ import (
 
 const clusterOptions = "/cluster/options"
 
-// TestTagsOfAnyCase: a cluster keeps tags in lower case, and the plan takes that for no
-// difference.
+// TestTagsOfAnyCase checks that the cluster's lowercasing of tags causes no diff.
 func TestTagsOfAnyCase(t *testing.T) {
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
@@ -36,7 +35,7 @@ func TestTagsOfAnyCase(t *testing.T) {
 		d.apply(t, config(block{"tags": []any{"Web", "new"}, "description": "another"}))
 		wantTags([]any{"Web", "new"}, "new;web")
 
-		// A cluster that keeps the case makes a difference of it.
+		// On a case-sensitive cluster, case causes a diff.
 		protocol.Must(t, d.lab.Hand.Call(t.Context(), http.MethodPut, clusterOptions, byhand.Params{"tag-style": "case-sensitive=1"}, nil))
 		d.lab.NextRun(t)
 		d.apply(t, tagged("Web", "new"))

@@ -12,7 +12,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// newTemplate is a template on a lab of its own, beside the range for VMs.
+// newTemplate returns a template with its own lab, and a template_range separate from the range for
+// VMs.
 func newTemplate(t *testing.T, version string) *device {
 	t.Helper()
 	ranges := block{"vmid_range": idRange["vmid_range"], "template_range": block{"first": 9100, "last": 9109}, "defaults": block{"node": "pve1", "storage": "shared-nfs"}}
@@ -20,8 +21,8 @@ func newTemplate(t *testing.T, version string) *device {
 	return &device{lab.Manage(t, "proxmox_template"), lab}
 }
 
-// TestTemplateFromImage: a template is made in one call, changes in place but for its
-// disks, and is what VMs are cloned from.
+// TestTemplateFromImage checks that a template is created in one call, is updated in place except
+// for its disks, and can be cloned.
 func TestTemplateFromImage(t *testing.T) {
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
@@ -67,7 +68,7 @@ func TestTemplateFromImage(t *testing.T) {
 	})
 }
 
-// TestTemplateIsReplaced: another image or disk is another template.
+// TestTemplateIsReplaced checks that a different image or disk forces replacement.
 func TestTemplateIsReplaced(t *testing.T) {
 	t.Parallel()
 	d := newTemplate(t, "9.2")
@@ -82,8 +83,8 @@ func TestTemplateIsReplaced(t *testing.T) {
 	}
 }
 
-// TestTemplateDisks: a disk is grown before the template is one, and PVE changes its options
-// afterwards.
+// TestTemplateDisks checks that a disk is grown before the conversion to a template, and that its
+// options can be changed afterwards.
 func TestTemplateDisks(t *testing.T) {
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
@@ -112,8 +113,8 @@ func TestTemplateDisks(t *testing.T) {
 	})
 }
 
-// TestTemplateRefused: nothing that is not ours is taken over, and nothing is made beside
-// the range.
+// TestTemplateRefused checks that an unmanaged template is never taken over, and that none is
+// created outside the range.
 func TestTemplateRefused(t *testing.T) {
 	t.Parallel()
 	d := newTemplate(t, "9.2")
@@ -153,8 +154,8 @@ func TestTemplateRefused(t *testing.T) {
 	}
 }
 
-// TestTemplateInPool: tags come with a later write there, and what somebody has added to a
-// template, or made of it, is not destroyed.
+// TestTemplateInPool checks that a template in a pool gets its tags in a later write. It is not
+// destroyed if someone added a disk or converted it to a VM.
 func TestTemplateInPool(t *testing.T) {
 	t.Parallel()
 	d := newTemplate(t, "9.2")
@@ -179,8 +180,8 @@ func (d *device) configOf(t *testing.T) map[string]string {
 	return config
 }
 
-// TestTemplatePassword: a template's password is written when it is made and when its version
-// changes, and goes when it is no longer configured.
+// TestTemplatePassword checks that a template's password is written at creation and when its
+// version changes, and deleted when it is no longer configured.
 func TestTemplatePassword(t *testing.T) {
 	t.Parallel()
 	d := newTemplate(t, "9.2")

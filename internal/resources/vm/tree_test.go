@@ -14,10 +14,10 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
-// unknown stands for a value that is known after apply, in o.
+// unknown represents an unknown value in an o.
 type unknown struct{}
 
-// o is an object or a map in a test; what it lacks is null.
+// o is an object or a map in a test. Missing attributes are null.
 type o = map[string]any
 
 // value builds a value of a type from plain Go values.
@@ -74,7 +74,7 @@ func terraformObject(t *testing.T, typ tftypes.Type, raw o) tftypes.Value {
 	return tftypes.NewValue(typ, values)
 }
 
-// plain is the opposite: null is left out, unknown is "?".
+// plain is the inverse of value. It omits nulls, and returns "?" for unknown values.
 func plain(t *testing.T, value attr.Value) any {
 	t.Helper()
 	raw, err := value.ToTerraformValue(t.Context())
@@ -120,8 +120,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// want compares an object's attributes with the ones named, at every depth; of
-// disks and network devices no other may be there.
+// want compares the given attributes of an object, at every depth. Disks and network devices must
+// have no other slots.
 func want(t *testing.T, got attr.Value, wanted o) {
 	t.Helper()
 	if diff := cmp.Diff(any(wanted), named(plain(t, got), wanted)); diff != "" {
@@ -129,7 +129,7 @@ func want(t *testing.T, got attr.Value, wanted o) {
 	}
 }
 
-// named are the attributes of a value that the pattern names.
+// named returns the attributes of a value that the pattern lists.
 func named(value, pattern any) any {
 	all, isObject := value.(o)
 	names, wantsObject := pattern.(o)
@@ -314,7 +314,7 @@ func TestReaderRefreshes(t *testing.T) {
 	})
 }
 
-// What PVE keeps as nothing at all is read back as it was configured.
+// Empty values, which PVE does not store, are read back as configured.
 func TestReaderKeepsEmpty(t *testing.T) {
 	t.Parallel()
 	state := o{"name": "web", "description": "", "tags": []string{}, "disks": o{}}
@@ -327,7 +327,7 @@ func TestReaderKeepsEmpty(t *testing.T) {
 	want(t, got, o{"description": nil, "tags": nil})
 }
 
-// PVE reads back one blank for what was set to nothing.
+// PVE returns a single space for a value that was set to empty.
 func TestReaderKnowsBlanks(t *testing.T) {
 	t.Parallel()
 	r := &settings.Reader{Values: map[string]string{"name": "web", "tags": " ", "ciuser": " "}, Purpose: settings.Importing}
@@ -351,7 +351,7 @@ func TestReaderSettles(t *testing.T) {
 		t.Errorf("disks hold %v", slots)
 	}
 
-	// Interrupted before anything could be read: everything is known all the same.
+	// If the apply is interrupted before any read, all values must still be known.
 	r = &settings.Reader{Purpose: settings.Settling}
 	got = r.Object(vmsettings.Table, "", value(t, vmsettings.Table.Typ(), plan))
 	raw, err := got.ToTerraformValue(t.Context())

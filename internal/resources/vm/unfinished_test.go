@@ -10,8 +10,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestCloneTimesOut: a create that runs out of time once the clone has begun
-// is no error, so that nothing is tainted, and the next apply finishes the VM.
+// TestCloneTimesOut checks that a timeout after the clone has started is not an error, so nothing
+// is tainted and the next apply finishes the VM.
 func TestCloneTimesOut(t *testing.T) {
 	t.Parallel()
 	var d *device
@@ -36,8 +36,8 @@ func TestCloneTimesOut(t *testing.T) {
 	d.goesOn(t, config(block{"power": nil, "timeouts": block{"create": "5m"}}))
 }
 
-// TestRefusedAfterTheClone: what PVE refuses then leaves a VM that the next apply
-// repairs, once the taint is off, and the error says so.
+// TestRefusedAfterTheClone checks that a PVE error after the clone keeps the VM. The next apply
+// repairs it once it is untainted, as the error explains.
 func TestRefusedAfterTheClone(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -55,7 +55,7 @@ func TestRefusedAfterTheClone(t *testing.T) {
 	d.goesOn(t, given)
 }
 
-// goesOn applies again and wants the same VM, finished, running, and nothing to do.
+// goesOn applies again, and expects the same VM to be finished and running, with an empty plan.
 func (d *device) goesOn(t *testing.T, config block) {
 	t.Helper()
 	if diagnostics := d.Refresh(t); len(diagnostics) != 0 {
@@ -67,9 +67,9 @@ func (d *device) goesOn(t *testing.T, config block) {
 	}
 }
 
-// TestKilledInAnUpdate: the CLI keeps the state of a VM whose update was killed, and
-// forgets the private state. What is no longer configured still returns to PVE's
-// default, and the VM's own disks go with it.
+// TestKilledInAnUpdate covers a killed update, after which the CLI keeps the VM's state but loses
+// its private state. Removed settings are still reset to PVE's default, and the VM's own disks are
+// still destroyed with it.
 func TestKilledInAnUpdate(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -86,8 +86,8 @@ func TestKilledInAnUpdate(t *testing.T) {
 	}
 }
 
-// TestKilledInAnAdoption: whether the marker was written by then or not, the VM stays
-// in the state, and the next apply finishes.
+// TestKilledInAnAdoption checks that the VM stays in the state and the next apply finishes, whether
+// or not the marker was already written.
 func TestKilledInAnAdoption(t *testing.T) {
 	t.Parallel()
 	for _, marked := range []bool{false, true} {

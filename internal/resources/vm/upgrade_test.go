@@ -20,8 +20,8 @@ import (
 	"terraform-provider-proxmox/internal/provider"
 )
 
-// TestUpgradeOnNodesThatDoNotKnowIt: the rest is written without it, and a
-// warning says so.
+// TestUpgradeOnNodesThatDoNotKnowIt checks that the other settings are written, with a warning, if
+// a node does not support ciupgrade.
 func TestUpgradeOnNodesThatDoNotKnowIt(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -42,9 +42,8 @@ func TestUpgradeOnNodesThatDoNotKnowIt(t *testing.T) {
 	guest.has(t, map[string]string{"ciuser": "ops", "tags": "a", "ciupgrade": ""})
 }
 
-// TestStateOfAnEarlierRelease: attributes that it did not know make no
-// difference, whether the state is refreshed first or not, and the next change
-// goes on as ever.
+// TestStateOfAnEarlierRelease checks that attributes missing from an old state cause no diff, with
+// or without a refresh, and that the next update works as usual.
 func TestStateOfAnEarlierRelease(t *testing.T) {
 	t.Parallel()
 	given := block{"cpu": block{"cores": 2}, "disks": block{"scsi1": block{"size_gib": 1, "storage": "local-lvm"}}, "cloud_init": block{"user": "ops"}}
@@ -81,8 +80,8 @@ func TestStateOfAnEarlierRelease(t *testing.T) {
 	}
 }
 
-// TestStateWithoutApplied: the first builds noted beside the state what they had applied.
-// It is taken over, so that disks may go with the VM and settings can be taken away.
+// TestStateWithoutApplied covers early builds, which kept the applied settings in private state.
+// They are migrated, so that disks can be destroyed with the VM and settings can be removed.
 func TestStateWithoutApplied(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -101,7 +100,8 @@ func TestStateWithoutApplied(t *testing.T) {
 	}
 }
 
-// TestHardwareThatIsNoDevice: what "devices" does not list leaves no trace there.
+// TestHardwareThatIsNoDevice checks that hardware that "devices" does not list leaves that
+// attribute unchanged.
 func TestHardwareThatIsNoDevice(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -109,8 +109,8 @@ func TestHardwareThatIsNoDevice(t *testing.T) {
 	d.apply(t, config(block{"rng": block{"source": "/dev/urandom"}}))
 }
 
-// TestImportOfTwoWithOneUID: the line of one was written into the notes of
-// another, with that one's id. Neither is taken for the one that is meant.
+// TestImportOfTwoWithOneUID copies one VM's marker into another's notes, with the other's VMID. An
+// import by uid picks neither.
 func TestImportOfTwoWithOneUID(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -125,7 +125,7 @@ func TestImportOfTwoWithOneUID(t *testing.T) {
 	}
 }
 
-// withoutUpgrade is the lab's API as of a node that does not know ciupgrade.
+// withoutUpgrade serves the lab's API like a node that does not support ciupgrade.
 func withoutUpgrade(t *testing.T, lab *protocol.Lab) http.Handler {
 	t.Helper()
 	target, err := url.Parse(lab.URL())

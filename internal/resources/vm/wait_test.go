@@ -11,9 +11,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestWaitForCloudInit: an agent that is restarted in the middle of a question is
-// asked again. One that refuses ends the wait; the guest is kept, and no plan
-// replaces it.
+// TestWaitForCloudInit checks that a request is retried if the agent restarts during it. If the
+// agent rejects the request, the wait ends, and the guest is kept and not replaced.
 func TestWaitForCloudInit(t *testing.T) {
 	t.Parallel()
 	waiting := config(block{
@@ -49,7 +48,8 @@ func TestWaitForCloudInit(t *testing.T) {
 	}
 }
 
-// TestNoAddressToWaitFor: the plan warns of a wait for an address that nobody gives the VM.
+// TestNoAddressToWaitFor checks that the plan warns if wait_for waits for an address that is not
+// configured.
 func TestNoAddressToWaitFor(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")

@@ -67,7 +67,8 @@ func wantFailure(t *testing.T, workspace *cli.Workspace, words string, args ...s
 	}
 }
 
-// TestAccVolume_replacedVM needs the CLI's own order of plans and applies.
+// TestAccVolume_replacedVM checks that a volume survives its VM's replacement. It depends on the
+// CLI's real order of plans and applies.
 func TestAccVolume_replacedVM(t *testing.T) {
 	t.Parallel()
 	target := acctest.OnlyLab(t, "it compares the data in volumes", pvelab.Options{Speed: fast})
@@ -104,8 +105,8 @@ func TestAccVolume_replacedVM(t *testing.T) {
 	}
 }
 
-// TestAccVolume_killed kills the provider after each changing call of a volume's life. The next
-// apply finishes the step, and there is never a second volume.
+// TestAccVolume_killed kills the provider after each mutating call in a volume's lifecycle. The
+// next apply finishes the step, and there is never a second volume.
 func TestAccVolume_killed(t *testing.T) {
 	acctest.Long(t, "applies twice for every change in a volume's life")
 	target := acctest.OnlyLab(t, "it compares the data in volumes", pvelab.Options{Speed: fast})
@@ -114,7 +115,7 @@ func TestAccVolume_killed(t *testing.T) {
 		acctest.Must(t, workspace.Write(target.Provider()+blocks))
 		acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	}
-	// sweep kills each call of the step from before(i) to after(i).
+	// sweep kills the provider at each call of the step from before(i) to after(i).
 	sweep := func(step string, least, guests, volumes int, before, after func(i int) string) {
 		for calls := 0; ; calls++ {
 			if blocks := before(calls); blocks != "" {
@@ -148,7 +149,7 @@ func TestAccVolume_killed(t *testing.T) {
 	sweep("delete", 2, 0, 0, fixed(volumeBlock(1)), fixed(nothing))
 }
 
-// holderOf is the id of the test's holder, 0 while there is none.
+// holderOf returns the VMID of the test's holder, or 0 if there is none.
 func holderOf(t *testing.T, target *acctest.Target) int {
 	t.Helper()
 	all, err := target.Hand.LiveVMs(t.Context())

@@ -18,10 +18,10 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// adopt begins the import id of a volume whose VM is unmanaged.
+// adopt is the import ID prefix for a volume whose VM is unmanaged.
 const adopt = "adopt:"
 
-// ImportState imports a volume by its id. With "adopt:" before that, it takes a disk of a stopped,
+// ImportState imports a volume by its ID. With the prefix "adopt:" it accepts a disk of a stopped,
 // unmanaged VM, which the next apply turns into its holder.
 func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	diags := &resp.Diagnostics
@@ -34,7 +34,8 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 		volid, adopts = id, false
 	}
 	if _, _, err := codec.SplitVolID(volid); err != nil || codec.VolumeOwner(volid) == 0 {
-		diags.AddError(fmt.Sprintf("Invalid import id %q", id), "Use the id of a VM's volume, such as ceph:vm-20001-disk-0, or adopt:ceph:vm-20001-disk-0 where the VM is unmanaged.")
+		diags.AddError(fmt.Sprintf("Invalid import id %q", id), "Use the id of a VM's volume, such as ceph:vm-20001-disk-0, or "+
+			"adopt:ceph:vm-20001-disk-0 if the VM is unmanaged.")
 	}
 	client := r.Client(diags)
 	if diags.HasError() || !r.Data.RequireVMIDRange(diags) {
@@ -56,7 +57,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 	saveBirth(ctx, resp.Private, v.Holder, diags)
 }
 
-// findImported finds a volume, and refuses one whose VM is no holder and cannot become one.
+// findImported finds a volume, and rejects one whose VM is not a holder and cannot become one.
 func findImported(ctx context.Context, client *proxmox.Client, volid string, adopts bool) (lifecycle.HeldVolume, error) {
 	owner := proxmox.Guest{Kind: guestconfig.KindVM, VMID: codec.VolumeOwner(volid)}
 	if err := client.Gate.CheckRange(owner); err != nil {

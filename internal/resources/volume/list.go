@@ -22,7 +22,7 @@ var _ list.ListResourceWithConfigure = (*Resource)(nil)
 // NewList returns the list resource.
 func NewList() list.ListResource { return New() }
 
-// filter selects volumes. What is null selects all.
+// filter selects volumes. A null field matches all.
 type filter struct {
 	Node    types.String `tfsdk:"node"`
 	Storage types.String `tfsdk:"storage"`

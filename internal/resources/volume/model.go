@@ -37,7 +37,7 @@ func (m *model) String() string { return fmt.Sprintf("volume %q", m.Name.ValueSt
 
 func (m *model) size() codec.Size { return settings.BytesOf(m.SizeGiB) }
 
-// privateBirth is the key in private state of the holder's [birth].
+// privateBirth is the private state key of the holder's [birth].
 const privateBirth = "birth"
 
 // birth identifies the holder while it has no marker.
@@ -46,7 +46,7 @@ type birth struct {
 	CTime      int64  `json:"ctime"`
 }
 
-// holder is the VM that owns the volume, as the state knows it.
+// holder returns the VM that owns the volume, according to the state.
 func (m *model) holder(ctx context.Context, private tfbase.PrivateReader, diags *diag.Diagnostics) proxmox.Guest {
 	born, _ := tfbase.GetPrivate[birth](ctx, private, privateBirth, diags)
 	return proxmox.Guest{
@@ -55,7 +55,8 @@ func (m *model) holder(ctx context.Context, private tfbase.PrivateReader, diags 
 	}
 }
 
-// take fills in what Proxmox VE has. A size that the storage has rounded up stays as it is.
+// take copies the actual values from Proxmox VE. It keeps the model's size if the storage only
+// rounded it up.
 func (m *model) take(v lifecycle.HeldVolume) {
 	if v.Name != "" {
 		m.Name = types.StringValue(v.Name)

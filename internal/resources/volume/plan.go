@@ -22,12 +22,12 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// privatePlanned is the key in private state of the volume's id. Terraform plans a replacement
-// twice, the second time without the state but with the first plan's private state.
+// privatePlanned is the private state key of the volume's ID. Terraform plans a replacement twice,
+// the second time without the state but with the first plan's private state.
 const privatePlanned = "planned"
 
-// ModifyPlan plans the computed attributes, and refuses what would fail or endanger data. A plan
-// that changes nothing makes no call.
+// ModifyPlan plans the computed attributes, and rejects changes that would fail or endanger data. A
+// plan without changes makes no API call.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	diags := &resp.Diagnostics
 	ctx, cancel := r.WithReadTimeout(ctx)
@@ -54,7 +54,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 }
 
-// claimName refuses a name that another volume of the configuration has.
+// claimName rejects a name that another volume in the configuration has.
 func (r *Resource) claimName(m *model, claim tfbase.VolumeClaim, diags *diag.Diagnostics) {
 	if settings.IsKnown(m.Name) && r.Data.Volumes.Claim(m.String(), claim) != "" {
 		diags.AddAttributeError(path.Root("name"), fmt.Sprintf("Two volumes have the name %q", m.Name.ValueString()),
@@ -91,8 +91,8 @@ func (r *Resource) planCreate(ctx context.Context, plan model, req resource.Modi
 	return plan
 }
 
-// defaultNode is the provider's default, else the only node, else the first that has the storage
-// if that is shared.
+// defaultNode returns the provider's default node, or else the only node, or else the first node
+// that has the storage if that is shared.
 func (r *Resource) defaultNode(ctx context.Context, storage types.String, diags *diag.Diagnostics) types.String {
 	if r.Data.Defaults.Node != "" {
 		return types.StringValue(r.Data.Defaults.Node)
@@ -114,7 +114,7 @@ func (r *Resource) defaultNode(ctx context.Context, storage types.String, diags 
 		}
 	}
 	diags.AddAttributeError(path.Root("node"), "The volume needs a node",
-		fmt.Sprintf("No node has a shared storage %q. Set node to that of the VM which uses the volume, or set the provider's defaults.node.", storage.ValueString()))
+		fmt.Sprintf("No node has a shared storage %q. Set node to the node of the VM that uses the volume, or set the provider's defaults.node.", storage.ValueString()))
 	return types.StringUnknown()
 }
 
@@ -159,7 +159,7 @@ func (r *Resource) planUpdate(ctx context.Context, config model, state *model, r
 	if state.UID.IsNull() {
 		plan.UID = types.StringUnknown()
 	}
-	// A value that is not known yet forces no replacement: the data are not destroyed on a suspicion.
+	// An unknown value does not force replacement, so that data is never destroyed on a guess.
 	for name, values := range map[string][2]types.String{"storage": {plan.Storage, state.Storage}, "format": {plan.Format, state.Format}} {
 		if !values[0].IsUnknown() && !values[0].Equal(values[1]) {
 			resp.RequiresReplace.Append(path.Root(name))
@@ -178,7 +178,8 @@ func (r *Resource) planUpdate(ctx context.Context, config model, state *model, r
 	holder := state.holder(ctx, req.Private, diags)
 	if len(resp.RequiresReplace) > 0 {
 		diags.AddWarning("Replacing a volume destroys its data",
-			fmt.Sprintf("Another storage or format replaces %s (%s) with an empty volume. To keep the data, detach it, move the disk of VM %d in Proxmox VE, and plan again.",
+			fmt.Sprintf("Changing storage or format replaces %s (%s) with an empty volume. To keep the data, detach it, move the disk "+
+				"of VM %d in Proxmox VE, and plan again.",
 				state, state.VolumeID.ValueString(), holder.VMID))
 		r.checkDelete(ctx, state, holder, diags)
 		return plan
@@ -187,7 +188,7 @@ func (r *Resource) planUpdate(ctx context.Context, config model, state *model, r
 	return plan
 }
 
-// checkUpdate checks a change in place.
+// checkUpdate checks an in-place update.
 func (r *Resource) checkUpdate(ctx context.Context, plan, state *model, holder proxmox.Guest, diags *diag.Diagnostics) {
 	client := r.Data.Client
 	v, err := locate(ctx, client, state, holder)
@@ -199,14 +200,14 @@ func (r *Resource) checkUpdate(ctx context.Context, plan, state *model, holder p
 		return
 	}
 	if backup, _ := v.Disk.Get("backup"); v.Holder.UID == "" || backup != "0" {
-		diags.AddWarning("A volume's holder is marked and protected",
+		diags.AddWarning("The volume's holder will be marked and protected",
 			fmt.Sprintf("%s becomes the protected holder of %s. Its backups leave the volume out from then on: back up the VM that uses it.", v.Holder, v.ID()))
 	}
 	storage, ok := r.checkStorage(ctx, plan, diags)
 	if ok && !plan.Node.Equal(state.Node) {
 		if !bool(storage.Shared) {
 			diags.AddAttributeError(path.Root("node"), fmt.Sprintf("Cannot move %s to another node: its storage is local", state),
-				fmt.Sprintf("Its data are on %s of %s. Set node = %[2]q.", storage.Storage, state.Node.ValueString()))
+				fmt.Sprintf("Its data is on %s of %s. Set node = %[2]q.", storage.Storage, state.Node.ValueString()))
 		}
 		tfbase.Use{Capability: "vm.migrate", Action: "migrate the holder of " + state.String(), Scope: privileges.Scope{"vmid": {state.HolderVMID.String()}}}.Check(ctx, client, diags)
 	}
@@ -215,16 +216,16 @@ func (r *Resource) checkUpdate(ctx context.Context, plan, state *model, holder p
 	}
 }
 
-// checkGrowth refuses to shrink a volume, and to resize it behind a running guest.
+// checkGrowth rejects shrinking a volume, and resizing it without the knowledge of a running guest.
 func checkGrowth(ctx context.Context, client *proxmox.Client, v lifecycle.HeldVolume, plan, state *model, diags *diag.Diagnostics) {
 	here, real := path.Root("size_gib"), state.size()
-	// The holder does not learn of a resize through the VM that uses the volume.
+	// The holder's configuration does not reflect a resize through the VM that uses the volume.
 	if listed, found, err := client.View.File(ctx, v.Holder.Node, v.ID()); err == nil && found {
 		real = max(real, codec.Size(listed.Size))
 	}
 	if plan.size() < real && !real.Satisfies(plan.size()) {
 		diags.AddAttributeError(here, fmt.Sprintf("Cannot shrink %s", state),
-			fmt.Sprintf("It has %s, and Proxmox VE cannot shrink a volume. Set size_gib to at least %v.", real, settings.InGiB(real)))
+			fmt.Sprintf("Its size is %s, and Proxmox VE cannot shrink a volume. Set size_gib to at least %v.", real, settings.InGiB(real)))
 		return
 	}
 	_, err := lifecycle.ResizingUser(ctx, client, v)
@@ -233,7 +234,7 @@ func checkGrowth(ctx context.Context, client *proxmox.Client, v lifecycle.HeldVo
 
 var errUnmarked = errors.New("its holder has no marker. Apply the configuration with the volume once, which writes the marker, or remove the volume from the state")
 
-// checkDelete refuses to delete a volume that a guest names and goes on naming.
+// checkDelete rejects deleting a volume that a guest uses and will keep using.
 func (r *Resource) checkDelete(ctx context.Context, state *model, holder proxmox.Guest, diags *diag.Diagnostics) {
 	v, err := locate(ctx, r.Data.Client, state, holder)
 	switch {
@@ -247,16 +248,16 @@ func (r *Resource) checkDelete(ctx context.Context, state *model, holder proxmox
 	addDeleteError(diags, state, err)
 }
 
-// checkReplaced is [Resource.checkDelete] for a replacement that Terraform was told to make.
+// checkReplaced is [Resource.checkDelete] for a replacement that the user requested.
 func (r *Resource) checkReplaced(ctx context.Context, volid string, diags *diag.Diagnostics) {
 	v, err := lifecycle.LookUpVolume(ctx, r.Data.Client, volid)
-	if err == nil { // Otherwise it is gone already, or its deletion reports why not.
+	if err == nil { // Otherwise it is already gone, or the deletion reports the error.
 		addDeleteError(diags, &model{Name: types.StringValue(v.Name)}, r.checkUsers(ctx, v, diags))
 	}
 }
 
-// checkUsers fails for users that this run certainly keeps. A managed guest may be destroyed
-// first; if it is not, its own plan refuses, or the apply does where it has none.
+// checkUsers fails if the volume has users that this run is certain to keep. A managed guest may be
+// destroyed first. If it is not, its own plan fails, or the apply if the guest has no plan.
 func (r *Resource) checkUsers(ctx context.Context, v lifecycle.HeldVolume, diags *diag.Diagnostics) error {
 	users, err := lifecycle.VolumeUsers(ctx, r.Data.Client, v)
 	if err != nil {
@@ -270,7 +271,7 @@ func (r *Resource) checkUsers(ctx context.Context, v lifecycle.HeldVolume, diags
 	case kept || slices.ContainsFunc(users, func(user lifecycle.VolumeUser) bool { return user.Guest.UID == "" }):
 		return inUse
 	default:
-		diags.AddWarning("A volume that is to be deleted is still in use", inUse.Error()+". The apply deletes it only if it destroys that guest first.")
+		diags.AddWarning("A volume to be deleted is still in use", inUse.Error()+". The apply deletes it only if it destroys that guest first.")
 	}
 	return nil
 }
@@ -282,5 +283,5 @@ func addDeleteError(diags *diag.Diagnostics, state *model, err error) {
 		return
 	}
 	diags.AddError(fmt.Sprintf("Cannot delete %s: it is in use", state),
-		inUse.Error()+". Detach it, and delete the snapshots that name it, in an apply of its own; or destroy the guest too.")
+		inUse.Error()+". Detach it, and delete the snapshots that refer to it, in a separate apply; or destroy the guest too.")
 }

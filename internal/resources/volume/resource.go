@@ -1,4 +1,4 @@
-// Package volume is proxmox_volume, a data disk that outlives the VMs that use it.
+// Package volume implements proxmox_volume, a data disk that outlives the VMs that use it.
 package volume
 
 import (
@@ -22,11 +22,11 @@ var _ tfbase.Importable = (*Resource)(nil)
 // Resource is proxmox_volume.
 type Resource struct{ tfbase.ResourceBase }
 
-// New returns the resource. Its id changes where somebody moves the volume to another storage.
+// New returns the resource. Its identity changes if someone moves the volume to another storage.
 func New() *Resource { return &Resource{tfbase.ResourceBase{Name: "volume", MutableIdentity: true}} }
 
-// Create creates the holder with its volume. After an error nothing is in the state: the next
-// apply finds an unfinished holder by the volume's name.
+// Create creates the holder with its volume. After an error nothing is saved to the state, and the
+// next apply finds an unfinished holder by the volume's name.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	diags := &resp.Diagnostics
 	plan, client := tfbase.Begin[model](ctx, r.Data, req.Plan, diags)
@@ -40,11 +40,11 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		Format: plan.Format.ValueString(), Pool: r.Data.Defaults.Pool, Size: plan.size(),
 	})
 	if len(warnings) > 0 {
-		diags.AddWarning("Creating "+plan.String()+" gave warnings", strings.Join(warnings, "\n"))
+		diags.AddWarning("Creating "+plan.String()+" produced warnings", strings.Join(warnings, "\n"))
 	}
 	if err != nil {
 		explain.AddError(diags, "create "+plan.String(), err,
-			fmt.Sprintf("If Proxmox VE has created the VM volume-%s nevertheless, the next apply takes it over.", plan.Name.ValueString()))
+			fmt.Sprintf("If Proxmox VE created the VM volume-%s despite this error, the next apply takes it over.", plan.Name.ValueString()))
 		return
 	}
 	ctx = context.WithoutCancel(ctx)
@@ -54,11 +54,11 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	saveBirth(ctx, resp.Private, v.Holder, diags)
 }
 
-// errGone says that a volume is proven not to exist.
-var errGone = errors.New("the volume does not exist any more")
+// errGone means that a volume is confirmed not to exist.
+var errGone = errors.New("the volume no longer exists")
 
-// locate reads the holder, in one call, and finds the volume in it. A holder without its marker
-// that still has the volume is returned without a uid: its data are not forgotten for that.
+// locate reads the holder in one call, and finds the volume in it. A holder that lost its marker
+// but still has the volume is returned without a uid, so that the data stays in the state.
 func locate(ctx context.Context, client *proxmox.Client, m *model, holder proxmox.Guest) (lifecycle.HeldVolume, error) {
 	s, err := client.Gate.Look(ctx, holder)
 	if err != nil {
@@ -72,7 +72,7 @@ func locate(ctx context.Context, client *proxmox.Client, m *model, holder proxmo
 		return lifecycle.HeldVolume{}, fmt.Errorf("%w: %w", errGone, client.Gate.Refusal(holder, s))
 	}
 	v, found := lifecycle.FindVolume(config, m.VolumeID.ValueString(), m.Name.ValueString())
-	// Another volume's adoption, or a killed one, may have marked it.
+	// The adoption of another volume, or a killed adoption, may have marked it.
 	adopted := holder.UID == "" && lifecycle.HoldsVolumes(config)
 	// Terraform drops private state when the provider is killed in an update.
 	unproven := !holder.Known() && v.Holder.UID == ""
@@ -84,12 +84,12 @@ func locate(ctx context.Context, client *proxmox.Client, m *model, holder proxmo
 	case found:
 		return v, nil
 	case len(lifecycle.UnusedSlotsOf(m.VolumeID.ValueString())(config)) > 0:
-		return v, fmt.Errorf("%s is an unused disk of its holder, %s: attach it there again in Proxmox VE", m.VolumeID.ValueString(), holder)
+		return v, fmt.Errorf("%s is an unused disk of its holder, %s: reattach it there in Proxmox VE", m.VolumeID.ValueString(), holder)
 	}
 	return v, fmt.Errorf("%w: %s does not have it", errGone, holder)
 }
 
-// Read refreshes the state. A volume whose holder cannot be reached stays as it was.
+// Read refreshes the state. A volume whose holder is unreachable keeps its previous state.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	diags := &resp.Diagnostics
 	state, client := tfbase.Begin[model](ctx, r.Data, req.State, diags)
@@ -147,7 +147,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	plan.identify(context.WithoutCancel(ctx), resp.Identity, diags)
 }
 
-// change brings a volume to what is planned, and returns the holder's uid.
+// change applies the plan to a volume, and returns the holder's uid.
 func change(ctx context.Context, client *proxmox.Client, v lifecycle.HeldVolume, plan, state *model) (uid types.String, err error) {
 	if v.Holder.UID == "" {
 		v.Name, v.Holder.UID = plan.Name.ValueString(), state.UID.ValueString()
@@ -174,7 +174,7 @@ func change(ctx context.Context, client *proxmox.Client, v lifecycle.HeldVolume,
 	return types.StringValue(v.Holder.UID), nil
 }
 
-// Delete deletes the volume unless a guest names it. One that is gone is a success.
+// Delete deletes the volume unless a guest uses it. It succeeds if the volume is already gone.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	diags := &resp.Diagnostics
 	state, client := tfbase.Begin[model](ctx, r.Data, req.State, diags)

@@ -35,11 +35,13 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			},
 			"storage": schema.StringAttribute{
 				Required: true, Validators: []validator.String{validators.StorageName()},
-				MarkdownDescription: "The storage, with the content `images`. Changing this **destroys the volume and its data**, and creates an empty one.",
+				MarkdownDescription: "The storage, which must allow the content type `images`. Changing this **destroys the volume and " +
+					"its data**, and creates an empty one.",
 			},
 			"size_gib": schema.Float64Attribute{
 				Required: true, Validators: []validator.Float64{float64validator.AtLeast(1.0 / 1024), settings.WholeMiB{}},
-				MarkdownDescription: "The size in GiB, whole MiB. The volume grows in place, also under a running VM; it cannot shrink.",
+				MarkdownDescription: "The size in GiB; a fraction must be a whole number of MiB. The volume grows in place, even while " +
+					"its VM runs. It cannot shrink.",
 			},
 			"node": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: []validator.String{validators.NodeName()},
@@ -48,8 +50,8 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			},
 			"format": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: []validator.String{stringvalidator.OneOf("raw", "qcow2", "vmdk")},
-				MarkdownDescription: "`raw`, `qcow2` or `vmdk`, as far as the storage supports it. Defaults to the storage's format. " +
-					"Changing this **destroys the volume and its data**, and creates an empty one.",
+				MarkdownDescription: "`raw`, `qcow2` or `vmdk`, if the storage supports it. Defaults to the storage's format. Changing " +
+					"this **destroys the volume and its data**, and creates an empty one.",
 			},
 			"volume_id":   computed.String("The volume's id, such as `ceph:vm-20001-disk-0`, for `disks.*.volume` of a VM."),
 			"holder_vmid": computed.Int64("The id of the VM that owns the volume."),

@@ -28,7 +28,7 @@ func newLab(t *testing.T, version string) *protocol.Lab {
 	return protocol.NewLabOf(t, pvelab.Options{Version: version, Speed: fast}, provider.New("test")(), "full", object{"vmid_range": object{"first": 20000, "last": 20999}})
 }
 
-// do makes a call as root, with parameters given as name and value in turn.
+// do makes a call as root, with parameters given as name and value pairs.
 func do(t *testing.T, lab *protocol.Lab, method, path string, pairs ...string) any {
 	t.Helper()
 	params := map[string]string{}
@@ -57,12 +57,12 @@ func volumeOn(storage string, extra object) object {
 	return with(object{"name": "data", "storage": storage, "size_gib": 1.0, "node": "pve1"}, extra)
 }
 
-// vmWith is a running clone that uses a volume.
+// vmWith configures a running clone that uses a volume.
 func vmWith(volid any, extra object) object {
 	return with(object{"name": "db", "template": 9000, "node": "pve1", "disks": object{"scsi1": object{"volume": volid, "discard": true}}}, extra)
 }
 
-// apply refreshes, plans and applies in a run of its own.
+// apply refreshes, plans and applies in a separate run.
 func apply(t *testing.T, lab *protocol.Lab, r *protocol.Resource, config object) protocol.Diagnostics {
 	t.Helper()
 	refresh(t, lab, r)
@@ -92,14 +92,14 @@ func wantEmpty(t *testing.T, lab *protocol.Lab, r *protocol.Resource, config obj
 	r.WantEmpty(t, config)
 }
 
-// wantRefused wants a plan to fail with these words.
+// wantRefused expects a plan to fail with the given words.
 func wantRefused(t *testing.T, r *protocol.Resource, config object, words ...string) {
 	t.Helper()
 	_, diagnostics := r.Plan(t, config)
 	diagnostics.Errors().Says(t, words...)
 }
 
-// created is a new volume, whose holder is VM 20000, and its id.
+// created creates a volume whose holder is VM 20000, and returns it with its ID.
 func created(t *testing.T, lab *protocol.Lab, storage string) (*protocol.Resource, string) {
 	t.Helper()
 	volume := lab.Manage(t, "proxmox_volume")
@@ -107,7 +107,7 @@ func created(t *testing.T, lab *protocol.Lab, storage string) (*protocol.Resourc
 	return volume, fmt.Sprint(volume.State["volume_id"])
 }
 
-// volumesOn lists the ids of the volumes of guests in the range.
+// volumesOn lists the IDs of the volumes of guests in the range.
 func volumesOn(t *testing.T, lab *protocol.Lab, storage string) []string {
 	t.Helper()
 	var volids []string
@@ -164,7 +164,7 @@ func TestRefreshIsOneCall(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")
 	volume, _ := created(t, lab, "local-lvm")
-	refresh(t, lab, volume) // What all resources of a run share.
+	refresh(t, lab, volume) // Loads the lists that all resources of a run share.
 	before := lab.Counters().Snapshot()
 	volume.WantEmpty(t, volumeOn("local-lvm", nil))
 	if calls := lab.Counters().Snapshot().Sub(before); calls.Total != 1 {

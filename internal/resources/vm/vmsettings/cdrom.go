@@ -19,20 +19,19 @@ const NoMedium = "none"
 
 var imageForm = regexp.MustCompile(`^(none|[A-Za-z][A-Za-z0-9._-]*:iso/[^/,]+\.(?i:iso|img))$`)
 
-// CDROMGroup holds configured drives only: a seed's and the template's own are
-// not in it.
+// CDROMGroup contains only the configured drives, not the seed's or the template's own.
 var CDROMGroup = &settings.Group{
 	Name: "cdrom", Slots: &settings.Slots{Names: guestconfig.DiskSlots, Holds: IsDrive}, InDevices: true, Uses: []settings.Use{images},
 	Doc: "CD-ROM drives, by slot (`ide2`, `sata0`, `scsi2` …). The image can change while the VM runs; adding or removing a drive needs a reboot. " +
 		"A drive configured in the slot of PVE's cloud-init drive replaces that, unless `cloud_init` is set.",
 	Settings: []settings.Setting{{
 		Name: "volume_id", Source: settings.Required, Place: Medium{}, Live: settings.AtOnce,
-		Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(imageForm, "is the volume id of an ISO image, such as local:iso/debian.iso, or none")}},
+		Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(imageForm, "must be the volume id of an ISO image, such as local:iso/debian.iso, or none")}},
 		Doc:  "The image, such as `local:iso/debian.iso` or the `volume_id` of a `proxmox_seed_iso`; `none` leaves the drive empty.",
 	}},
 }
 
-// IsDrive reports whether a value is a CD-ROM drive that is not PVE's own for cloud-init.
+// IsDrive reports whether a value is a CD-ROM drive other than PVE's cloud-init drive.
 func IsDrive(value string) bool {
 	drive, err := codec.ParseDisk(value)
 	return err == nil && drive.IsCDROM() && !drive.IsCloudInit()
@@ -47,7 +46,7 @@ func (Medium) Get(value string) (string, bool) {
 	return drive.Volume, err == nil && drive.Volume != ""
 }
 
-// Put forgets the size, which is the old medium's.
+// Put implements [settings.Place]. It drops the size, which belongs to the old medium.
 func (Medium) Put(_, text string) (string, error) {
 	return settings.Prop{Name: "file", Bare: true}.Put("media=cdrom", text)
 }

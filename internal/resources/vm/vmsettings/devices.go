@@ -16,10 +16,10 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// DefaultModel is the model of a network device that says none.
+// DefaultModel is the default model of a network device.
 const DefaultModel = "virtio"
 
-// Ways in which cloud-init gives an interface its address.
+// Methods by which cloud-init configures an interface's address.
 const (
 	methodDHCP = "dhcp"
 	methodAuto = "auto"
@@ -53,7 +53,7 @@ var NetworkGroup = &settings.Group{
 		{
 			Name: "trunks", Place: settings.Prop{Name: "trunks"}, Live: settings.AtOnce,
 			Form: settings.TextSet{Spelling: settings.SemicolonList, Validators: []validator.Set{setvalidator.ValueStringsAre(
-				stringvalidator.RegexMatches(regexp.MustCompile(`^\d+(-\d+)?$`), "is a VLAN or a range such as 20-29"))}},
+				stringvalidator.RegexMatches(regexp.MustCompile(`^\d+(-\d+)?$`), "must be a VLAN or a range such as 20-29"))}},
 			Doc: "The VLAN trunks that are passed to the guest tagged, such as `[\"10\", \"20-29\"]`.",
 		},
 		{
@@ -86,7 +86,7 @@ var NetworkGroup = &settings.Group{
 
 // CloudInitGroup is the attribute for cloud-init.
 var CloudInitGroup = &settings.Group{
-	Name: "cloud_init", Presence: true, InDevices: true, // Its drive is.
+	Name: "cloud_init", Presence: true, InDevices: true, // Its drive is listed in devices.
 	Doc: "PVE's built-in cloud-init settings. A cloud-init drive is added if the template has none. " +
 		"A change regenerates the drive and takes effect at the next boot; it does not reboot or replace the VM. " +
 		"The data source `proxmox_vm` shows the values inherited from the template.",
@@ -168,19 +168,19 @@ var CloudInitGroup = &settings.Group{
 	},
 }
 
-// InterfaceSlots have the addresses of the network devices.
+// InterfaceSlots are the slots for the IP configuration of the network devices.
 var InterfaceSlots = &settings.Slots{Names: guestconfig.NetworkSlots, Key: "ipconfig", MayBeEmpty: true}
 
 func snippetSetting(name, doc string) settings.Setting {
 	return settings.Setting{
 		Name: name, Live: settings.AtOnce, Key: "cicustom", Place: settings.Prop{Name: name}, Doc: doc,
-		Form: settings.Text{Stored: settings.OneLine | settings.ASCII, Validators: []validator.String{stringvalidator.RegexMatches(snippetForm, "is the volume id of a snippet, such as local:snippets/user.yaml")}},
+		Form: settings.Text{Stored: settings.OneLine | settings.ASCII, Validators: []validator.String{stringvalidator.RegexMatches(snippetForm, "must be the volume id of a snippet, such as local:snippets/user.yaml")}},
 	}
 }
 
 var snippetForm = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]*:snippets/[^/,\s]+$`)
 
-// The attributes of cloud_init that say where its drive is.
+// The attributes of cloud_init that set the location of its drive.
 const (
 	DriveSlotName    = "drive_slot"
 	DriveStorageName = "drive_storage"

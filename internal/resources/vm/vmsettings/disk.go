@@ -14,7 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// diskSource is a volume that PVE copies to a disk.
+// diskSource matches a volume that PVE can copy to a disk.
 var diskSource = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]*:(import/[^,]+\.(qcow2|raw|vmdk)|((\d+/)?base-\d+-[^,/]+/)?(\d+/)?(vm|base)-\d+-[^,/]+)$`)
 
 // DisksGroup is the attribute for disks.
@@ -32,20 +32,20 @@ var DisksGroup = &settings.Group{
 		volumeStorageSetting, removalSetting, heldSetting,
 		{
 			Name: "import_from", Source: settings.Local, Kept: true,
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(diskSource, "is the volume id of a disk image, such as local:import/debian.qcow2")}},
+			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(diskSource, "must be the volume id of a disk image, such as local:import/debian.qcow2")}},
 			Doc: "The image to import as a new disk: a volume of content type `import`, such as `local:import/debian.qcow2`, " +
 				"or the disk of a stopped VM on the same node. The disk is grown to `size_gib`, or keeps the image's size. " + guests.Recreates("VM") + " With `reinstall` it replaces the VM's " +
 				"disks instead. Not needed once the disk exists; null after an import, because PVE does not record the source of a disk.",
 		},
 		{
 			Name: "attach", Source: settings.Local,
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]*:[^,]+$`), "is the volume id of a disk, such as local-lvm:vm-20007-disk-1")}},
+			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]*:[^,]+$`), "must be the volume id of a disk, such as local-lvm:vm-20007-disk-1")}},
 			Doc: "An unused volume of this VM to attach in a new slot instead of an empty disk, such as `local-lvm:vm-20007-disk-1`. " +
 				"`devices` lists them as `unused0` and so on. Once attached, the disk can be grown and moved, and this attribute has no further effect.",
 		},
 		{
 			Name: "host_device", Source: settings.Structural, Place: hostDevice{settings.Prop{Name: "file", Bare: true}}, Root: IsHostDevice, Live: settings.HotplugDisk,
-			Form: settings.Text{Stored: settings.OneLine | settings.ASCII, Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^/dev/[^,=\s]+$`), "is a block device, such as /dev/disk/by-id/ata-…")}},
+			Form: settings.Text{Stored: settings.OneLine | settings.ASCII, Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^/dev/[^,=\s]+$`), "must be a block device, such as /dev/disk/by-id/ata-…")}},
 			Doc: "A block device of the node to pass through in a new slot, such as `/dev/disk/by-id/ata-…`. PVE does not check whether anything else uses it. " +
 				"Its data is kept when the disk is removed or the VM is destroyed. The VM cannot migrate unless the disk is `shared`.",
 		},
@@ -105,27 +105,29 @@ var DisksGroup = &settings.Group{
 		},
 		{
 			Name: "serial", Place: settings.Prop{Name: "serial"}, Live: settings.Unnoticed,
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[-%a-zA-Z0-9_.!~*'()]{1,60}$`), "has at most 60 letters, digits and -_.!~*'() or is percent-encoded")}},
-			Doc:  "The serial number that the guest sees, percent-encoded.",
+			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[-%a-zA-Z0-9_.!~*'()]{1,60}$`), "must have at most 60 letters, digits and -_.!~*'(), with "+
+				"other characters percent-encoded")}},
+			Doc: "The serial number that the guest sees, percent-encoded.",
 		},
 		{
 			Name: "wwn", Place: settings.Prop{Name: "wwn"}, Buses: []string{"scsi", "sata", "ide"}, Live: settings.Unnoticed,
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^0x[0-9a-fA-F]{16}$`), "is 0x and 16 hexadecimal digits")}},
+			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^0x[0-9a-fA-F]{16}$`), "must be 0x followed by 16 hexadecimal digits")}},
 			Doc:  "The World Wide Name (WWN) that the guest sees, such as `0x5000c50015ea71aa`; not for `virtio`.",
 		},
 		{
 			Name: "model", Place: settings.Prop{Name: "model"}, Buses: []string{"ide"}, Live: settings.Unnoticed,
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[-%a-zA-Z0-9_.!~*'()]{1,120}$`), "has at most 120 letters, digits and -_.!~*'() or is percent-encoded")}},
-			Doc:  "The model that the guest sees, percent-encoded; `ide` only.",
+			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[-%a-zA-Z0-9_.!~*'()]{1,120}$`), "must have at most 120 letters, digits and -_.!~*'(), with "+
+				"other characters percent-encoded")}},
+			Doc: "The model that the guest sees, percent-encoded; `ide` only.",
 		},
 		{
 			Name: "vendor", Place: settings.Prop{Name: "vendor"}, Buses: []string{"scsi"},
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z0-9_ -]{1,8}$`), "has at most 8 letters, digits, spaces, - and _")}},
+			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z0-9_ -]{1,8}$`), "must have at most 8 letters, digits, spaces, - and _")}},
 			Doc:  "The vendor that the guest sees; `scsi` only.",
 		},
 		{
 			Name: "product", Place: settings.Prop{Name: "product"}, Buses: []string{"scsi"},
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z0-9_ -]{1,16}$`), "has at most 16 letters, digits, spaces, - and _")}},
+			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z0-9_ -]{1,16}$`), "must have at most 16 letters, digits, spaces, - and _")}},
 			Doc:  "The product that the guest sees; `scsi` only.",
 		},
 		{
@@ -140,15 +142,15 @@ var DisksGroup = &settings.Group{
 	Groups: []*settings.Group{limitsGroup},
 }
 
-// isDisk leaves CD-ROM drives out: what is in those is not the guest's own, or made
-// anew by PVE. What cannot be read may be a disk.
+// isDisk excludes CD-ROM drives, whose contents either do not belong to the guest or are
+// regenerated by PVE. A value that cannot be parsed is treated as a disk.
 func isDisk(value string) bool {
 	disk, err := codec.ParseDisk(value)
 	return err != nil || !disk.IsCDROM()
 }
 
-// limitsGroup bounds a disk's operations and bandwidth. A total excludes
-// separate bounds of reads and writes, and a burst needs what it exceeds.
+// limitsGroup limits a disk's IOPS and bandwidth. A combined limit excludes separate read and write
+// limits, and a burst limit requires its base limit.
 var limitsGroup = &settings.Group{
 	Name: "limits",
 	Doc:  "Limits on the disk's bandwidth (MB/s) and IOPS, either combined or separate for reads and writes. `_max` is the burst limit, and `_max_seconds` the burst length.",
@@ -189,7 +191,7 @@ func burstSetting(name, property, of string) settings.Setting {
 	}
 }
 
-// HeldName is the attribute of a disk that names a proxmox_volume.
+// HeldName is the disk attribute that refers to a proxmox_volume.
 const HeldName = "volume"
 
 var heldSetting = settings.Setting{
@@ -201,10 +203,10 @@ var heldSetting = settings.Setting{
 		"Its size, storage and format are set on the volume. One VM uses it at a time, so `create_before_destroy` fails before it creates anything.",
 }
 
-// heldPlace is a disk's volume.
+// heldPlace locates a disk's volume in its property string.
 type heldPlace struct{ settings.Prop }
 
-// Put drops what the line says of the volume that it had.
+// Put sets the volume, and drops the size and format of the previous one.
 func (p heldPlace) Put(value, volid string) (_ string, err error) {
 	for _, name := range []string{"size", "format"} {
 		if value, err = (settings.Prop{Name: name}).Drop(value); err != nil {

@@ -68,7 +68,7 @@ var machineGroup = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "type", Key: "machine", Place: settings.Prop{Name: "type", Bare: true},
-			Form: settings.Text{Covers: coversMachine, Validators: []validator.String{stringvalidator.RegexMatches(machineType, "is a machine such as q35 or pc-i440fx-10.0")}},
+			Form: settings.Text{Covers: coversMachine, Validators: []validator.String{stringvalidator.RegexMatches(machineType, "must be a machine type such as q35 or pc-i440fx-10.0")}},
 			Doc: "The machine type: `q35`, or a version such as `pc-q35-10.0` or `pc-i440fx-10.0`. PVE uses the newest `pc-i440fx` by default. " +
 				"Plain `q35` matches any of its versions, so the version that PVE pins for a new Windows guest causes no diff.",
 		},
@@ -93,14 +93,14 @@ var machineGroup = &settings.Group{
 
 var machineType = regexp.MustCompile(`^(pc|pc(-i440fx)?-\d+(\.\d+)+(\+pve\d+)?(\.pxe)?|q35|pc-q35-\d+(\.\d+)+(\+pve\d+)?(\.pxe)?|virt(-\d+(\.\d+)+)?(\+pve\d+)?)$`)
 
-// SMBIOSKey is PVE's key of the SMBIOS settings.
+// SMBIOSKey is PVE's key for the SMBIOS settings.
 const SMBIOSKey = "smbios1"
 
 var smbiosGroup = &settings.Group{
 	Name: "smbios", Uses: []settings.Use{hardware},
 	Arrange: func(_, planned, held map[string]attr.Value) {
 		if uuid := held["uuid"]; uuid != nil {
-			planned["uuid"] = uuid // A VM that has none gets none.
+			planned["uuid"] = uuid // A VM without a UUID does not get one.
 		}
 	},
 	Doc: "The SMBIOS type 1 (system information) fields. PVE generates the UUID, which is never changed: it identifies the VM if its marker is lost.",
@@ -200,7 +200,7 @@ var SerialGroup = &settings.Group{
 	Doc: "The serial ports, by slot (`serial0` to `serial3`). Slots that are not listed are left unchanged.",
 	Settings: []settings.Setting{{
 		Name: "device", Place: serialDevice{}, Absent: types.StringValue(SerialSocket), Root: func(value string) bool { return value != SerialSocket },
-		Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^(socket|/dev/[^,]+)$`), "is socket or a device such as /dev/ttyS0")}},
+		Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^(socket|/dev/[^,]+)$`), "must be socket or a device such as /dev/ttyS0")}},
 		Doc:  "`socket`, for `qm terminal` and the web console, or a host device such as `/dev/ttyS0`.",
 	}},
 }
@@ -218,7 +218,7 @@ var USBGroup = &settings.Group{
 		},
 		{
 			Name: "host", Place: settings.Prop{Name: "host", Bare: true}, Live: settings.HotplugUSB, Root: func(value string) bool { return !strings.EqualFold(value, "spice") },
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(usbHost, "is spice, vendor:product such as 1234:5678, or a port such as 1-2.3")}},
+			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(usbHost, "must be spice, vendor:product such as 1234:5678, or a port such as 1-2.3")}},
 			Doc:  "`spice` for SPICE USB redirection, or a host device as `vendor:product` or its port.",
 		},
 		{
@@ -230,8 +230,8 @@ var USBGroup = &settings.Group{
 
 var (
 	usbHost     = regexp.MustCompile(`^(((0x)?[0-9A-Fa-f]{4}:(0x)?[0-9A-Fa-f]{4})|(\d+-\d+(\.\d+)*)|[Ss][Pp][Ii][Cc][Ee])$`)
-	mappingName = stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]+$`), "is the name of a resource mapping")
-	pciID       = stringvalidator.RegexMatches(regexp.MustCompile(`^0x[0-9A-Fa-f]{4}$`), "is a number such as 0x10de")
+	mappingName = stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]+$`), "must be the name of a resource mapping")
+	pciID       = stringvalidator.RegexMatches(regexp.MustCompile(`^0x[0-9A-Fa-f]{4}$`), "must be a hexadecimal number such as 0x10de")
 )
 
 // PCIGroup is the attribute for PCI passthrough devices.
@@ -246,7 +246,7 @@ var PCIGroup = &settings.Group{
 		},
 		{
 			Name: "host", Place: settings.Prop{Name: "host", Bare: true}, Root: settings.Always,
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(pciHost, "is an address such as 0000:01:00.0, or several separated by semicolons")}},
+			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(pciHost, "must be an address such as 0000:01:00.0, or several separated by semicolons")}},
 			Doc:  "The PCI address of the host device, such as `0000:01:00.0`.",
 		},
 		{
@@ -259,7 +259,7 @@ var PCIGroup = &settings.Group{
 		},
 		{
 			Name: "rom_file", Place: settings.Prop{Name: "romfile"}, Root: settings.Always,
-			Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[^,;]+$`), "is the name of a file in /usr/share/kvm")}},
+			Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[^,;]+$`), "must be the name of a file in /usr/share/kvm")}},
 			Doc:  "A ROM file in the node's `/usr/share/kvm`.",
 		},
 		{
@@ -272,7 +272,7 @@ var PCIGroup = &settings.Group{
 		},
 		{
 			Name: "mdev", Place: settings.Prop{Name: "mdev"},
-			Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[^/.:,]+$`), "is a type of mediated devices such as nvidia-63")}},
+			Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[^/.:,]+$`), "must be a mediated device type such as nvidia-63")}},
 			Doc:  "The type of a mediated device, such as `nvidia-63`.",
 		},
 		{
@@ -308,7 +308,7 @@ var VirtiofsGroup = &settings.Group{
 		},
 		{
 			Name: "direct_io", Place: settings.Prop{Name: "direct-io"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			Doc: "Whether the guest's O_DIRECT is honoured.",
+			Doc: "Whether the guest's O_DIRECT is honored.",
 		},
 		{
 			Name: "expose_xattr", Place: settings.Prop{Name: "expose-xattr"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),

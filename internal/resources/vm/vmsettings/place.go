@@ -22,14 +22,13 @@ func (nicModel) Put(value, text string) (string, error) {
 	return codec.SetNIC(value, text, mac)
 }
 
-// Drop returns to the model that a new device gets; PVE knows no device
-// without one.
+// Drop resets the model to the default for new devices, because PVE requires every device to have
+// one.
 func (p nicModel) Drop(value string) (string, error) { return p.Put(value, DefaultModel) }
 
 func (nicModel) Properties() []string { return []string{"model"} }
 
-// NICMAC is the address of a network device, which PVE writes as the value of
-// its model.
+// NICMAC is the MAC address of a network device, which PVE writes as the value of its model.
 type NICMAC struct{}
 
 // Get implements [settings.Place].
@@ -50,15 +49,15 @@ func (NICMAC) Put(value, text string) (string, error) {
 	return codec.SetNIC(value, nic.Model, text)
 }
 
-// Drop keeps the address: a device always has one, and losing it would make a
-// guest's system see a new device.
+// Drop keeps the address. A device always has one, and a new address would look like a new device
+// to the guest OS.
 func (NICMAC) Drop(value string) (string, error) { return value, nil }
 
 // Properties implements [settings.Place].
 func (NICMAC) Properties() []string { return []string{"macaddr"} }
 
-// volumeStorage is the storage that holds a disk. It is read only: a volume is
-// not moved by writing another storage into the configuration.
+// volumeStorage is the storage of a disk. It is read-only, because writing another storage into the
+// configuration does not move a volume.
 type volumeStorage struct{}
 
 func (volumeStorage) Get(value string) (string, bool) {

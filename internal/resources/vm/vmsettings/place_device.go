@@ -10,34 +10,33 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// bootOrder is the order of the devices to boot from. What PVE has in its old
-// form, letters such as "cdn", names no device.
+// bootOrder is the order of the boot devices. PVE's legacy format, letters such as "cdn", names no
+// devices.
 type bootOrder struct{ settings.Prop }
 
-// Put forgets the old form.
+// Put replaces the whole value, which discards the legacy format.
 func (p bootOrder) Put(_, text string) (string, error) { return p.Prop.Put("", text) }
 
 func (bootOrder) Drop(string) (string, error) { return "", nil }
 
-// SerialSocket is a serial port that the console opens.
+// SerialSocket is the value of a serial port that the console connects to.
 const SerialSocket = "socket"
 
-// serialDevice is what a serial port is attached to; a port without a device of
-// the node stays.
+// serialDevice is what a serial port is attached to. Dropping its host device keeps the port as a
+// socket.
 type serialDevice struct{ settings.Whole }
 
 func (serialDevice) Drop(string) (string, error) { return SerialSocket, nil }
 
-// coversMachine reports whether a type of machine without a version stands for one with a
-// version: PVE pins Windows to the newest when the guest is made, since it takes others for
-// new hardware.
+// coversMachine reports whether an unversioned machine type matches a versioned one. PVE pins a new
+// Windows guest to the newest version, because Windows treats another version as new hardware.
 func coversMachine(family, machine string) bool {
 	prefix, known := map[string]string{"pc": "pc-i440fx-", "q35": "pc-q35-"}[family]
 	return known && strings.HasPrefix(machine, prefix)
 }
 
-// diskFormat is the format of a disk's volume. PVE writes it into the volume's
-// name where a storage knows several, and takes it when a volume is made.
+// diskFormat is the format of a disk's volume. PVE accepts it when it creates a volume, and puts it
+// in the volume's name if the storage supports several formats.
 type diskFormat struct{}
 
 func (diskFormat) Get(value string) (string, bool) {
@@ -52,7 +51,7 @@ func (diskFormat) Put(value, _ string) (string, error) { return value, nil }
 func (diskFormat) Drop(value string) (string, error)   { return value, nil }
 func (diskFormat) Properties() []string                { return []string{"format"} }
 
-// hostDevice is a disk's volume where that is a block device of the node.
+// hostDevice is a disk's volume if that is a host block device.
 type hostDevice struct{ settings.Prop }
 
 func (p hostDevice) Get(value string) (string, bool) {
@@ -65,7 +64,7 @@ func (p hostDevice) Get(value string) (string, bool) {
 // IsHostDevice reports whether a disk is a block device of the node rather than a volume.
 func IsHostDevice(volume string) bool { return strings.HasPrefix(volume, "/dev/") }
 
-// volumeSize is a disk's size where it can be configured: not that of a device of the node.
+// volumeSize is a disk's size. It is absent for a host device, whose size cannot be configured.
 type volumeSize struct{ settings.Prop }
 
 func (p volumeSize) Get(value string) (string, bool) {
@@ -75,11 +74,11 @@ func (p volumeSize) Get(value string) (string, bool) {
 	return p.Prop.Get(value)
 }
 
-// smbiosText is a text of smbios1, where PVE keeps either all texts in base64
-// or none. The machine's uuid is in the same value and stays.
+// smbiosText is a text field of smbios1, in which PVE encodes either all text fields in base64 or
+// none. The machine's UUID is in the same value, and is preserved.
 type smbiosText struct{ settings.Prop }
 
-// smbiosTexts are the properties of smbios1 that are texts.
+// smbiosTexts are the text properties of smbios1.
 var smbiosTexts = []string{"manufacturer", "product", "version", "serial", "sku", "family"}
 
 func (p smbiosText) Get(value string) (string, bool) {

@@ -11,8 +11,8 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
-// defaultCPU is the model that PVE takes where the configuration names none. It
-// is written where PVE requires one beside another property.
+// defaultCPU is PVE's default CPU type. It is written when PVE requires a type together with
+// another property.
 const defaultCPU = "kvm64"
 
 var cpuType = settings.Prop{Name: "cputype", Bare: true, Off: defaultCPU}
@@ -35,14 +35,14 @@ var cpuGroup = &settings.Group{
 		},
 		{
 			Name: "type", Key: "cpu", Place: cpuType, Absent: types.StringValue(defaultCPU),
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`), "is a CPU model such as host or x86-64-v2-AES")}},
+			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`), "must be a CPU model such as host or x86-64-v2-AES")}},
 			Doc: "The CPU type, such as `host` or `x86-64-v2-AES`. " +
 				"A custom model is named `custom-…` and requires `Mapping.Use` on `/mapping/cpu/…` (PVE 8: `Sys.Audit` on `/nodes`).",
 		},
 		{
 			Name: "flags", Key: "cpu", Place: settings.Prop{Name: "flags", Head: &cpuType},
 			Form: settings.TextSet{Spelling: settings.SemicolonList, Validators: []validator.Set{setvalidator.ValueStringsAre(
-				stringvalidator.RegexMatches(regexp.MustCompile(`^[+-][A-Za-z0-9_.-]+$`), "is + or - and a flag, such as +aes"))}},
+				stringvalidator.RegexMatches(regexp.MustCompile(`^[+-][A-Za-z0-9_.-]+$`), "must be + or - followed by a flag, such as +aes"))}},
 			Doc: "CPU flags to enable or disable, such as `[\"+aes\", \"-pcid\"]`. PVE allows only certain flags, and its error lists them.",
 		},
 		{
@@ -51,12 +51,12 @@ var cpuGroup = &settings.Group{
 		},
 		{
 			Name: "hv_vendor_id", Key: "cpu", Place: settings.Prop{Name: "hv-vendor-id", Head: &cpuType},
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z0-9]{1,12}$`), "has at most 12 letters and digits")}},
+			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z0-9]{1,12}$`), "must have at most 12 letters and digits")}},
 			Doc:  "The Hyper-V vendor id that Windows sees.",
 		},
 		{
 			Name: "phys_bits", Key: "cpu", Place: settings.Prop{Name: "phys-bits", Head: &cpuType},
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^(host|[89]|[1-5][0-9]|6[0-4])$`), "is host or a number from 8 to 64")}},
+			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^(host|[89]|[1-5][0-9]|6[0-4])$`), "must be host or a number from 8 to 64")}},
 			Doc:  "The width of physical addresses in bits, from `8` to `64`, or `host`.",
 		},
 		{
@@ -81,7 +81,7 @@ var cpuGroup = &settings.Group{
 		},
 		{
 			Name: "affinity", Key: "affinity", Place: settings.Whole{}, Root: settings.Always,
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^\d+(-\d+)?(,\d+(-\d+)?)*$`), "is a list of cores such as 0,5,8-11")}},
+			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^\d+(-\d+)?(,\d+(-\d+)?)*$`), "must be a list of cores such as 0,5,8-11")}},
 			Doc:  "The CPU affinity: the host cores that the VM may run on, such as `0,5,8-11`.",
 		},
 	},
@@ -122,7 +122,7 @@ var memoryGroup = &settings.Group{
 
 // coreList is a list of cores or of NUMA nodes.
 var coreList = settings.TextSet{Spelling: settings.SemicolonList, Validators: []validator.Set{setvalidator.ValueStringsAre(
-	stringvalidator.RegexMatches(regexp.MustCompile(`^\d+(-\d+)?$`), "is a number or a range such as 0-3"))}}
+	stringvalidator.RegexMatches(regexp.MustCompile(`^\d+(-\d+)?$`), "must be a number or a range such as 0-3"))}}
 
 var numaGroup = &settings.Group{
 	Name: "numa_nodes", Slots: settings.Numbered("numa"),

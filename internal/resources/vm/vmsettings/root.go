@@ -10,8 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
-// The groups of this file are root's whole: PVE lists none of their keys among
-// those that a privilege is enough for.
+// Only root can configure the groups in this file: PVE assigns none of their keys to a privilege.
 
 // ParallelGroup is the attribute for parallel ports.
 var ParallelGroup = &settings.Group{
@@ -19,7 +18,7 @@ var ParallelGroup = &settings.Group{
 	Doc: "Parallel ports of the node to pass through, by slot (`parallel0` to `parallel2`). Slots that are not listed are left unchanged.",
 	Settings: []settings.Setting{{
 		Name: "device", Source: settings.Required, Place: settings.Whole{}, Root: settings.Always,
-		Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^(/dev/parport\d+|/dev/usb/lp\d+)$`), "is a device such as /dev/parport0")}},
+		Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^(/dev/parport\d+|/dev/usb/lp\d+)$`), "must be a device such as /dev/parport0")}},
 		Doc:  "The node's device, such as `/dev/parport0` or `/dev/usb/lp0`.",
 	}},
 }
@@ -34,7 +33,7 @@ var sharedMemoryGroup = &settings.Group{
 		},
 		{
 			Name: "name", Key: "ivshmem", Place: settings.Prop{Name: "name"}, Root: settings.Always,
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[a-zA-Z0-9-]+$`), "has letters, digits and -")}},
+			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[a-zA-Z0-9-]+$`), "must contain only letters, digits and -")}},
 			Doc:  "The name of its file, which PVE prefixes with `pve-shm-`. Defaults to the VMID.",
 		},
 	},

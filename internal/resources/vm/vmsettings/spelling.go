@@ -7,10 +7,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// hotplugDefault is what 1, and no value at all, stand for.
+// hotplugDefault is the meaning of 1, and of no value.
 var hotplugDefault = []string{"network", "disk", "usb"}
 
-// hotplugList is how PVE writes what may be plugged: 0 is nothing.
+// hotplugList is PVE's notation for the hotplug features, in which 0 means none.
 var hotplugList = settings.ListSpelling{
 	Split: func(text string) ([]string, error) {
 		switch text {

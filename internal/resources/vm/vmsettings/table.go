@@ -1,5 +1,5 @@
-// Package vmsettings is the table of the settings of proxmox_vm: a row for each attribute,
-// with its key in PVE, its description, its privilege and its first version.
+// Package vmsettings is the settings table of proxmox_vm. Each attribute has a row with its PVE
+// key, description, privilege and minimum version.
 package vmsettings
 
 import (
@@ -17,7 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// Values of the settings that are this provider's own.
+// Attribute values that this provider defines.
 const (
 	StatusInstalling = "installing"
 
@@ -25,8 +25,8 @@ const (
 	WaitCloudInit = "cloud-init"
 )
 
-// Table holds every setting of a VM. What is not in it is in ../schema.go: what
-// identifies a guest, what is given once when it is made, and its power.
+// Table contains every setting of a VM. The remaining attributes are in ../schema.go: those that
+// identify a guest, those that apply only at creation, and power.
 var Table = &settings.Group{
 	Settings: []settings.Setting{
 		{
@@ -82,7 +82,7 @@ var Table = &settings.Group{
 		{
 			Name: "start_date", Key: "startdate", Place: settings.Whole{}, Absent: types.StringValue("now"),
 			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(
-				regexp.MustCompile(`^(now|\d{4}-\d{1,2}-\d{1,2}(T\d{1,2}:\d{1,2}:\d{1,2})?)$`), "is now or a date such as 2006-06-17T16:01:21")}},
+				regexp.MustCompile(`^(now|\d{4}-\d{1,2}-\d{1,2}(T\d{1,2}:\d{1,2}:\d{1,2})?)$`), "must be now or a date such as 2006-06-17T16:01:21")}},
 			Doc: "The initial date of the real-time clock at each start: `now`, or a date such as `2006-06-17T16:01:21`.",
 		},
 		{
@@ -140,5 +140,5 @@ var stopGroup = guests.StopGroup("VM", "the guest OS")
 var onDestroyGroup = guests.OnDestroyGroup("VM", "destroyed or replaced",
 	"What to do about disks that come from neither the template nor the configuration, including detached ones (`unused0`)")
 
-// Birthmark is what a VM without a marker is known by.
+// Birthmark describes how a VM is recognized if its marker is lost.
 const Birthmark = "SMBIOS UUID and creation time"

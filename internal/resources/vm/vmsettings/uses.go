@@ -10,14 +10,14 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// What the table's rows need of the token.
+// The capabilities that the table's rows require.
 var (
 	hardware = settings.Use{Capability: "vm.hardware", Action: "set the VM's hardware"}
 	images   = settings.Use{Capability: "vm.cdrom", Action: "insert images into the VM's CD-ROM drives", Object: "iso", Name: func(drive map[string]attr.Value) string {
 		storage, _, _ := codec.SplitVolID(settings.TextOf(drive["volume_id"]))
 		return storage
 	}}
-	// The node's hardware source of random numbers is nobody's without a privilege of its own.
+	// The node's hardware RNG requires a separate privilege.
 	nodesRandomness = settings.Use{Capability: "vm.hwrng", Action: "give the VM the node's hardware RNG", If: says("source", "/dev/hwrng")}
 	waitUses        = []settings.Use{
 		{Capability: "vm.addresses", Action: "wait for the VM's agent", If: says("wait_for", WaitAgent, WaitCloudInit, guests.WaitAddresses)},
@@ -25,12 +25,12 @@ var (
 	}
 )
 
-// mapped is a device of one of the cluster's resource mappings.
+// mapped returns the capability for a device from one of the cluster's resource mappings.
 func mapped(capability, action, object string) settings.Use {
 	return settings.Use{Capability: capability, Action: action, Object: object, Name: func(device map[string]attr.Value) string { return settings.TextOf(device["mapping"]) }}
 }
 
-// says tells devices of which an attribute is one of some words.
+// says returns a predicate that matches devices whose attribute has one of the given values.
 func says(attribute string, words ...string) func(map[string]attr.Value) bool {
 	return func(device map[string]attr.Value) bool {
 		return slices.Contains(words, settings.TextOf(device[attribute]))
