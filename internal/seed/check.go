@@ -11,15 +11,15 @@ import (
 	"terraform-provider-proxmox/internal/textfile"
 )
 
-// InputError is what is wrong with a file of a seed. It never repeats values of
-// the file, which may be secret.
+// InputError describes a problem in a seed file. It never quotes the file's values, which may be
+// secret.
 type InputError struct {
-	// Part says where in a compressed or multipart file it is, such as "part 2"; may be empty.
-	Part string
-	// Line is the line that is wrong, from 1 on; 0 stands for the whole file.
-	Line int
-	// Problem says what is wrong, Remedy what to do about it; a remedy may be
+	// Part locates the problem in a compressed or multipart file, such as "part 2". It may be
 	// empty.
+	Part string
+	// Line is the 1-based line number, or 0 for the whole file.
+	Line int
+	// Problem describes the error, and Remedy how to fix it. Remedy may be empty.
 	Problem, Remedy string
 }
 
@@ -39,9 +39,8 @@ func (e *InputError) Error() string {
 
 const cloudConfig = "#cloud-config"
 
-// CheckUserData checks user data: of a cloud-config its header and its YAML. What is
-// another system's, such as Talos', Ignition's or cloudbase-init's, is fine as it is, and
-// so are empty user data.
+// CheckUserData checks the header and the YAML of a cloud-config. It accepts empty user data, and
+// data for other systems such as Talos, Ignition or cloudbase-init.
 func CheckUserData(content string) error {
 	trimmed := strings.TrimSpace(content)
 	lower := strings.ToLower(trimmed)
@@ -58,13 +57,13 @@ func CheckUserData(content string) error {
 	case strings.HasPrefix(lower, cloudConfig) || strings.HasPrefix(lower, "# cloud-config"):
 		return &InputError{
 			Line: lineOf(content, trimmed), Problem: "the header is not exactly " + cloudConfig,
-			Remedy: "cloud-init reads the first line literally, without blanks or further words",
+			Remedy: "cloud-init reads the first line literally: remove any spaces or extra words",
 		}
 	}
 	return nil
 }
 
-// CheckVendorData checks vendor data, which nobody but cloud-init reads.
+// CheckVendorData checks vendor data, which only cloud-init reads.
 func CheckVendorData(content string) error {
 	trimmed := strings.TrimSpace(content)
 	if err := CheckUserData(content); err != nil || trimmed == "" || isForCloudInit(content) {
@@ -74,25 +73,25 @@ func CheckVendorData(content string) error {
 		return whyIgnored(content)
 	}
 	return &InputError{
-		Line: lineOf(content, trimmed), Problem: "there is no header that cloud-init knows, so that it would ignore the vendor data",
+		Line: lineOf(content, trimmed), Problem: "there is no header that cloud-init knows, so it would ignore the vendor data",
 		Remedy: "Begin with " + cloudConfig + ", or with #! for a script, #include, #cloud-boothook, #part-handler, #cloud-config-archive, " +
 			"## template: jinja, or the MIME headers of a multipart message",
 	}
 }
 
-// isCloudConfig reports whether a content is a cloud-config by its first line.
+// isCloudConfig reports whether the first line marks the content as a cloud-config.
 func isCloudConfig(content string) bool {
 	first, _, _ := strings.Cut(strings.TrimSpace(content), "\n")
 	return strings.EqualFold(strings.TrimSpace(first), cloudConfig)
 }
 
-// isMessage reports whether a content is a MIME message, which has several parts.
+// isMessage reports whether the content is a multipart MIME message.
 func isMessage(content string) bool {
 	lower := strings.ToLower(strings.TrimSpace(content))
 	return strings.HasPrefix(lower, "content-type: multipart/") || strings.HasPrefix(lower, "mime-version:")
 }
 
-// isForCloudInit reports whether a content begins as cloud-init wants it.
+// isForCloudInit reports whether the content starts with a header that cloud-init recognizes.
 func isForCloudInit(content string) bool {
 	if typeOf(content) == typeConfig {
 		return isCloudConfig(content)
@@ -101,22 +100,22 @@ func isForCloudInit(content string) bool {
 	return typeOf(content) != "" || isMessage(content) || strings.HasPrefix(strings.ToLower(strings.TrimSpace(content)), "#upstart-job")
 }
 
-// cloudConfigKey is a line that begins with a key of a cloud-config.
+// cloudConfigKey matches a line that starts with a cloud-config key.
 var cloudConfigKey = regexp.MustCompile(`(?m)^"?(` + strings.Join(configKeys, "|") + `)"?:`)
 
-// LacksHeader reports whether user data look like a cloud-config whose first line was
-// forgotten: cloud-init would ignore them.
+// LacksHeader reports whether user data looks like a cloud-config without its header line, which
+// cloud-init would ignore.
 func LacksHeader(content string) bool {
 	return !isForCloudInit(content) && cloudConfigKey.MatchString(content)
 }
 
-// lineOf is the line on which the first text of a content is.
+// lineOf returns the number of the first non-blank line.
 func lineOf(content, trimmed string) int {
 	before, _, _ := strings.Cut(content, trimmed)
 	return 1 + strings.Count(before, "\n")
 }
 
-// CheckMetaData checks meta data: YAML that names an instance.
+// CheckMetaData checks that meta data is YAML with an instance-id.
 func CheckMetaData(content string) error {
 	root, err := mapping(content)
 	if err != nil {
@@ -124,13 +123,13 @@ func CheckMetaData(content string) error {
 	}
 	id := valueOf(root, "instance-id")
 	if id == nil || id.Kind != yaml.ScalarNode || id.Value == "" {
-		return &InputError{Problem: "there is no instance-id", Remedy: "cloud-init accepts a seed only with one"}
+		return &InputError{Problem: "there is no instance-id", Remedy: "Add one: cloud-init ignores a seed without it"}
 	}
 	return nil
 }
 
-// CheckNetworkConfig checks a network configuration: YAML of version 1 or 2, at
-// the top or below "network".
+// CheckNetworkConfig checks that a network configuration is YAML of version 1 or 2, at the top
+// level or under "network".
 func CheckNetworkConfig(content string) error {
 	root, err := mapping(content)
 	if err != nil {
@@ -154,7 +153,7 @@ func checkMapping(content string) error {
 	return err
 }
 
-// document parses one YAML document; nil is an empty one.
+// document parses one YAML document. It returns nil for an empty one.
 func document(content string) (*yaml.Node, error) {
 	var document yaml.Node
 	if err := yaml.Unmarshal([]byte(content), &document); err != nil {
@@ -166,8 +165,7 @@ func document(content string) (*yaml.Node, error) {
 	return document.Content[0], nil
 }
 
-// mapping parses a document that is a mapping, and returns it; an empty document
-// is an empty mapping.
+// mapping parses a document that must be a mapping. An empty document is an empty mapping.
 func mapping(content string) (*yaml.Node, error) {
 	root, err := document(content)
 	if err != nil {
@@ -193,7 +191,7 @@ func valueOf(node *yaml.Node, key string) *yaml.Node {
 
 var (
 	yamlLine = regexp.MustCompile(`^yaml: (?:line (\d+): )?`)
-	// yamlAnchor is the one word of the file that the parser repeats.
+	// yamlAnchor matches the only text from the file that the parser's errors quote.
 	yamlAnchor = regexp.MustCompile(`anchor '[^']*'`)
 )
 

@@ -15,7 +15,7 @@ func TestChecks(t *testing.T) {
 		check   func(string) error
 		content string
 		line    int
-		says    string // "" for what is fine.
+		says    string // "" if the content is valid.
 	}{
 		"nothing":                 {seed.CheckUserData, "", 0, ""},
 		"cloud-config":            {seed.CheckUserData, "#cloud-config\npackages: [nginx]\n", 0, ""},
@@ -80,7 +80,7 @@ func TestRendering(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// The first address would be a number to the base 60 without its quotes.
+	// Without its quotes, the first address would be a base 60 number.
 	const want = `version: 2
 ethernets:
     eth0:
@@ -123,7 +123,7 @@ ethernets:
 	}
 }
 
-// TestInstanceID holds what makes cloud-init take a guest for a new one.
+// TestInstanceID checks which changes make cloud-init treat a guest as new.
 func TestInstanceID(t *testing.T) {
 	t.Parallel()
 	base := seed.InstanceID("", seed.Files{UserData: "a", VendorData: "b"})

@@ -12,7 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/seed"
 )
 
-// readSeed has cloud-init's own NoCloud reader read the folder cloud/seed/nocloud.
+// readSeed reads the directory cloud/seed/nocloud with cloud-init's own NoCloud reader.
 const readSeed = `
 import json, sys
 from cloudinit import helpers, util
@@ -27,8 +27,8 @@ json.dump({"found": found, "instance": source.get_instance_id(), "host": source.
   "interfaces": {i["name"]: [i["mac_address"]] + [s.get("address", s["type"]) for s in i["subnets"]] for i in state.iter_interfaces()}}, sys.stdout)
 `
 
-// TestYAMLIsReadAsWritten: what is a text here is one for cloud-init, whose parser
-// has ideas of its own about dates, booleans and numbers on base 60.
+// TestYAMLIsReadAsWritten checks that strings stay strings for cloud-init, whose parser has its own
+// rules for dates, booleans and base 60 numbers.
 func TestYAMLIsReadAsWritten(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("cloud-init"); err != nil {
@@ -59,7 +59,7 @@ func TestYAMLIsReadAsWritten(t *testing.T) {
 	}
 }
 
-// TestCloudInit has the real cloud-init judge what is written here.
+// TestCloudInit validates the generated files with the real cloud-init.
 func TestCloudInit(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("cloud-init"); err != nil {
@@ -87,7 +87,7 @@ func TestCloudInit(t *testing.T) {
 
 	run(t, "cloud-init", "schema", "--config-file", filepath.Join(nocloud, "user-data"))
 
-	// The package's own Python: another one does not know cloud-init.
+	// Use the system's Python: others cannot import cloud-init.
 	cmd := exec.CommandContext(t.Context(), "/usr/bin/python3", "-c", readSeed, folder)
 	var complaint strings.Builder
 	cmd.Stderr = &complaint
@@ -114,8 +114,8 @@ func TestCloudInit(t *testing.T) {
 	}
 }
 
-// consumeSeed has cloud-init process a seed as at boot, up to where its modules would
-// begin, and tells what they would find.
+// consumeSeed has cloud-init process a seed as at boot, up to the point where its modules would
+// run, and prints their input.
 const consumeSeed = `
 import json, sys
 from cloudinit import helpers, stages
@@ -139,8 +139,8 @@ json.dump({"default": ug_util.extract_default(users)[0], "users": sorted(users),
   "keys": source.get_public_ssh_keys() + found["ssh_authorized_keys"], "packages": found["packages"], "commands": found["bootcmd"]}, sys.stdout)
 `
 
-// TestCloudInitLogin: what says who may sign in adds to user data and vendor data, and
-// destroys nothing that they say.
+// TestCloudInitLogin checks that the login adds to user data and vendor data without dropping any
+// of their settings.
 func TestCloudInitLogin(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("cloud-init"); err != nil {
@@ -151,7 +151,7 @@ func TestCloudInitLogin(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Once more, for a message within a message.
+	// Again, to nest a message within a message.
 	if vendor, err = login.VendorData(vendor); err != nil {
 		t.Fatal(err)
 	}

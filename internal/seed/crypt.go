@@ -9,22 +9,22 @@ import (
 	"slices"
 )
 
-// hashed is a password that cloud-init takes for a hash already.
+// hashed matches a password that cloud-init treats as already hashed.
 var hashed = regexp.MustCompile(`^\$(1|2a|2y|5|6)(\$[^:\s]+){2}$`)
 
-// cryptAlphabet are the characters of crypt(3), by their values.
+// cryptAlphabet is the base64 alphabet of crypt(3).
 const cryptAlphabet = "./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 
-// saltOf derives a salt from an owner's id, which nobody else has: the same password gives
-// the same seed. Who knows the id knows the salt, and could try guesses by anything that is
-// made from the hash.
+// saltOf derives a salt from the owner's unique ID, so that the same password gives the same seed.
+// Anyone who knows the ID knows the salt, and could test guesses against any value derived from the
+// hash.
 func saltOf(owner string) string {
 	sum := sha256.Sum256([]byte("salt of " + owner))
 	return base64.NewEncoding(cryptAlphabet).EncodeToString(sum[:12])
 }
 
-// crypt hashes a password as crypt(3) does by SHA-512 ("$6$"), with 5,000 rounds and a
-// salt of at most 16 characters.
+// crypt hashes a password with the SHA-512 scheme of crypt(3) ("$6$"), using 5,000 rounds and a
+// salt of at most 16 characters. Neither the standard library nor x/crypto implements it.
 func crypt(password, salt string) string {
 	p, s := []byte(password), []byte(salt)
 	sum := func(parts ...[]byte) []byte {
@@ -65,7 +65,7 @@ func crypt(password, salt string) string {
 	return "$6$" + salt + "$" + cryptText(digest)
 }
 
-// cryptText writes a digest of 64 bytes in the order and alphabet of crypt(3).
+// cryptText encodes a 64-byte digest in the byte order and alphabet of crypt(3).
 func cryptText(digest []byte) string {
 	var text []byte
 	write := func(bits uint, characters int) {

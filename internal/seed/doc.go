@@ -1,4 +1,3 @@
-// Package seed makes NoCloud seeds: images that cloud-init reads when a guest
-// boots. It checks what goes into one and writes it; it knows neither Terraform
-// nor Proxmox VE.
+// Package seed builds NoCloud seeds: images that cloud-init reads when a guest boots. It validates
+// the contents and writes the image, and depends on neither Terraform nor Proxmox VE.
 package seed

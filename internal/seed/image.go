@@ -18,28 +18,27 @@ import (
 // Label is the volume label by which cloud-init finds a seed.
 const Label = "cidata"
 
-// MaxContent is the number of bytes that the files of a seed may have together,
-// as far as they are given. It is this provider's own limit: a seed passes
-// through Terraform's state.
+// MaxContent is the maximum total size in bytes of a seed's configured files. It is this provider's
+// own limit, because a seed passes through Terraform's state.
 const MaxContent = 32 << 20
 
-// Files are the contents of a seed. NoCloud wants user data and meta data, even
-// if empty; the others are left out when they are.
+// Files are the contents of a seed. NoCloud requires user data and meta data, even if empty. The
+// other files are omitted if empty.
 type Files struct {
 	UserData, MetaData, NetworkConfig, VendorData string
 }
 
-// CheckSize fails where the files have more than [MaxContent] bytes together.
+// CheckSize returns an error if the files total more than [MaxContent] bytes.
 func (f Files) CheckSize() error {
 	total := len(f.UserData) + len(f.MetaData) + len(f.NetworkConfig) + len(f.VendorData)
 	if total > MaxContent {
-		return fmt.Errorf("the files of the seed have %d bytes together, more than the %d that are allowed", total, MaxContent)
+		return fmt.Errorf("the files of the seed total %d bytes, more than the limit of %d", total, MaxContent)
 	}
 	return nil
 }
 
-// Image is a seed's ISO 9660 image. Its bytes depend on its files alone. The
-// files are not copied: the image is put together while it is read.
+// Image is a seed's ISO 9660 image. Its bytes depend only on its files. The files are not copied:
+// the image is assembled as it is read.
 type Image struct {
 	head  []byte
 	files []file
@@ -49,7 +48,7 @@ type file struct{ name, content string }
 
 const sector = 2048
 
-// padding returns what fills a file up to a whole number of sectors.
+// padding returns the number of bytes that pad a file to a whole number of sectors.
 func (f file) padding() int64 {
 	rest := int64(len(f.content)) % sector
 	if rest == 0 {
@@ -66,7 +65,7 @@ func NewImage(f Files) (*Image, error) {
 			files = append(files, each)
 		}
 	}
-	// The files lie in the order of the directory.
+	// The files are stored in directory order.
 	slices.SortFunc(files, func(a, b file) int { return strings.Compare(a.name, b.name) })
 	head, err := layOut(files)
 	if err != nil {
@@ -75,7 +74,7 @@ func NewImage(f Files) (*Image, error) {
 	return &Image{head: head, files: files}, nil
 }
 
-// Size is the image's size in bytes.
+// Size returns the image's size in bytes.
 func (i *Image) Size() int64 {
 	size := int64(len(i.head))
 	for _, each := range i.files {
@@ -84,7 +83,7 @@ func (i *Image) Size() int64 {
 	return size
 }
 
-// Open reads the image from its beginning.
+// Open returns a reader of the whole image.
 func (i *Image) Open() io.Reader {
 	parts := []io.Reader{bytes.NewReader(i.head)}
 	for _, each := range i.files {
@@ -93,7 +92,7 @@ func (i *Image) Open() io.Reader {
 	return io.MultiReader(parts...)
 }
 
-// SHA256 is the image's digest in hex.
+// SHA256 returns the image's digest in hex.
 func (i *Image) SHA256() (string, error) {
 	digest := sha256.New()
 	if _, err := io.Copy(digest, i.Open()); err != nil {
@@ -102,7 +101,7 @@ func (i *Image) SHA256() (string, error) {
 	return hex.EncodeToString(digest.Sum(nil)), nil
 }
 
-// zeros is an endless file of zeros.
+// zeros is an endless stream of zeros.
 type zeros struct{}
 
 func (zeros) Read(p []byte) (int, error) {
@@ -110,15 +109,14 @@ func (zeros) Read(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// descriptors are the sectors before the files: the system area, two volume
-// descriptors and the root directory.
+// descriptors is the number of sectors before the files: the system area, two volume descriptors
+// and the root directory.
 const descriptors = 16 + 2 + 1
 
-// layOut writes the sectors before the files.
+// layOut returns the sectors before the files.
 //
-// The library makes an image out of files on the disk, where secrets have no
-// business: it is given empty files of the right lengths, and what it writes of
-// their content is dropped.
+// The library builds an image from files on disk, where secrets must not be written. It is given
+// zero-filled files of the right lengths instead, and their contents are dropped from its output.
 func layOut(files []file) (head []byte, err error) {
 	staging, err := os.MkdirTemp("", "seed-")
 	if err != nil {
@@ -151,7 +149,7 @@ func layOut(files []file) (head []byte, err error) {
 	return first.head, nil
 }
 
-// headWriter keeps the first bytes of what is written.
+// headWriter keeps only the first limit bytes written to it.
 type headWriter struct {
 	head  []byte
 	limit int
@@ -162,9 +160,8 @@ func (w *headWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Where ECMA-119 has what would differ from day to day and from machine to
-// machine: in the primary volume descriptor (8.4) and in the records of a
-// directory (9.1).
+// Offsets of the ECMA-119 fields that vary with the date and the machine, in the primary volume
+// descriptor (8.4) and in directory records (9.1).
 const (
 	primary       = 16 * sector
 	systemAt      = primary + 8
@@ -177,11 +174,11 @@ const (
 	noExpiryIndex = 2
 )
 
-// normalise makes the descriptors a function of the files: the library puts in
-// the time and the operating system that it runs on.
+// normalise makes the descriptors depend only on the files, by overwriting the time and operating
+// system that the library writes.
 func normalise(head []byte) {
 	copy(head[systemAt:systemAt+systemLength], fmt.Sprintf("%-*s", systemLength, "LINUX"))
-	for index := range 4 { // Creation, modification, expiry, when it takes effect.
+	for index := range 4 { // Creation, modification, expiration and effective dates.
 		date := "2000010100000000\x00"
 		if index == noExpiryIndex {
 			date = "0000000000000000\x00"
@@ -194,8 +191,8 @@ func normalise(head []byte) {
 	}
 }
 
-// setRecorded dates a directory record: years since 1900, month, day, and a
-// time in UTC.
+// setRecorded sets a fixed date in a directory record: years since 1900, month, day, and a time in
+// UTC.
 func setRecorded(record []byte) {
 	copy(record[recordedAt:], []byte{100, 1, 1, 0, 0, 0, 0})
 }

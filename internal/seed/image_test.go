@@ -43,8 +43,8 @@ func read(t *testing.T, f seed.Files) []byte {
 	return content
 }
 
-// TestImageIsAFunctionOfItsFiles pins the digest: images made on another day, by
-// another process or on another system are the same to the byte.
+// TestImageIsAFunctionOfItsFiles pins the digest: images built on another day, by another process
+// or on another system are byte-identical.
 func TestImageIsAFunctionOfItsFiles(t *testing.T) {
 	t.Parallel()
 	const want = "d6f30a588ce990f0dbffc04bae62059b401dabc676f329228c3c70d4a1b57c40"
@@ -69,7 +69,7 @@ func TestImageIsAFunctionOfItsFiles(t *testing.T) {
 	}
 }
 
-// TestImageByECMA119 reads the image by the standard, with nothing of what
+// TestImageByECMA119 parses the image according to the standard, independently of the code that
 // wrote it.
 func TestImageByECMA119(t *testing.T) {
 	t.Parallel()
@@ -108,7 +108,7 @@ func TestImageByECMA119(t *testing.T) {
 	}
 }
 
-// TestImageByOthers reads the image with the tools that users have.
+// TestImageByOthers reads the image with common third-party tools.
 func TestImageByOthers(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "seed.iso")
@@ -142,7 +142,7 @@ func TestImageByOthers(t *testing.T) {
 	})
 }
 
-// run runs a tool that may not be there. What it says is on both streams.
+// run runs a tool that may not be installed, and returns its stdout and stderr combined.
 func run(t *testing.T, tool string, args ...string) string {
 	t.Helper()
 	path, err := exec.LookPath(tool)
@@ -179,8 +179,8 @@ func TestImageLimits(t *testing.T) {
 	}
 }
 
-// TestImageStaysOffTheDisk looks for user data in what is left in temporary
-// folders while an image is made. Not parallel: the folder is the process's.
+// TestImageStaysOffTheDisk checks that building an image leaves no temporary files. It is not
+// parallel, because TMPDIR is process-wide.
 func TestImageStaysOffTheDisk(t *testing.T) {
 	folder := t.TempDir()
 	t.Setenv("TMPDIR", folder)

@@ -17,28 +17,29 @@ import (
 	"terraform-provider-proxmox/internal/textfile"
 )
 
-// maxFindings bounds the warnings about one file.
+// maxFindings limits the number of warnings for one file.
 const maxFindings = 10
 
-// Report is what cloud-init would ignore or drop of a file that passes its check.
+// Report lists the parts of a valid file that cloud-init would ignore or drop.
 type Report struct {
 	Warnings []*InputError
-	// PrivateKey is where a private key is given as a public SSH key; nil for nowhere.
+	// PrivateKey locates a private key that is given as a public SSH key, or is nil.
 	PrivateKey *InputError
 }
 
-// inspection follows cloud-init's reader through one file.
+// inspection mirrors how cloud-init reads one file.
 type inspection struct {
 	Report
-	// part says where in the file the text at hand is; "" for the file itself.
+	// part names the current part of the file, or is "" for the file itself.
 	part string
-	// unpacked counts the bytes that came out of gzip, parts the parts seen so far.
+	// unpacked counts the bytes decompressed so far, and parts the parts seen.
 	unpacked, parts int
 	// configs are the cloud-configs in the order in which cloud-init merges them.
 	configs []*yaml.Node
-	// keys are their top-level keys, scripts the file names of scripts, each with its part.
+	// keys maps their top-level keys, and scripts the file names of scripts, to the part that
+	// defines them.
 	keys, scripts map[string]string
-	// handler is set once a part handler was seen, which may take any content type.
+	// handler is set once a part handler has been seen, since it may accept any content type.
 	handler bool
 }
 
@@ -52,8 +53,9 @@ func (in *inspection) warn(line int, problem, remedy string) {
 	}
 }
 
-// InspectUserData reports what cloud-init would ignore or drop of user data or vendor data,
-// inside gzip and MIME too. Data of Talos, Ignition and cloudbase-init get no warning.
+// InspectUserData reports the parts of user data or vendor data that cloud-init would ignore or
+// drop, including inside gzip and MIME. Data for Talos, Ignition and cloudbase-init gets no
+// warning.
 func InspectUserData(content string) Report { return inspectUserData(content).Report }
 
 func inspectUserData(content string) *inspection {
@@ -65,7 +67,7 @@ func inspectUserData(content string) *inspection {
 		}
 		in.part = "inside the gzip"
 	}
-	// That is how cloud-init tells a MIME message.
+	// This is how cloud-init detects a MIME message.
 	const headerWindow = 4096
 	hasVersion := strings.Contains(strings.ToLower(content[:min(len(content), headerWindow)]), "mime-version:")
 	switch {
@@ -91,7 +93,7 @@ const (
 	typeHandler = "text/part-handler"
 )
 
-// typesByHeader has longer headers before those that they begin with.
+// typesByHeader maps headers to content types. Longer headers come before their prefixes.
 var typesByHeader = [][2]string{
 	{"#cloud-config-archive", typeArchive},
 	{"#cloud-config-jsonp", typePatch},
@@ -104,7 +106,7 @@ var typesByHeader = [][2]string{
 	{"#include", "text/x-include-url"},
 }
 
-// typeOf is the content type that cloud-init takes from a first line; "" for none.
+// typeOf returns the content type that cloud-init derives from the first line, or "".
 func typeOf(content string) string {
 	content = strings.TrimSpace(content)
 	for _, each := range typesByHeader {
@@ -115,7 +117,7 @@ func typeOf(content string) string {
 	return ""
 }
 
-// content inspects a text of a content type. mergeType is its Merge-Type header, if any.
+// content inspects a text of the given content type. mergeType is its Merge-Type header, if any.
 func (in *inspection) content(contentType, content, mergeType string) {
 	switch contentType {
 	case "":
@@ -142,7 +144,7 @@ func (in *inspection) content(contentType, content, mergeType string) {
 	}
 }
 
-// template inspects a Jinja template as far as that can be done without rendering it.
+// template inspects a Jinja template as far as possible without rendering it.
 func (in *inspection) template(content string) {
 	_, body, _ := strings.Cut(content, "\n")
 	switch contentType := typeOf(body); {
@@ -179,7 +181,7 @@ func (in *inspection) gunzip(content string) (string, bool) {
 	case errors.Is(err, errTooLarge):
 		in.warn(0, fmt.Sprintf("it unpacks to more than %d bytes and is not checked", MaxContent), "")
 	case err != nil:
-		in.warn(0, "the gzip data are cut off or damaged, so all of it is ignored", "Compress with base64gzip(), or read a .gz file with filebase64()")
+		in.warn(0, "the gzip data is truncated or damaged, so all of it is ignored", "Compress with base64gzip(), or read a .gz file with filebase64()")
 	}
 	return unpacked, err == nil
 }
@@ -187,17 +189,17 @@ func (in *inspection) gunzip(content string) (string, bool) {
 var (
 	jinjaSyntax = regexp.MustCompile(`\{[{%#]`)
 	mimeStart   = regexp.MustCompile(`^(From |[!-9;-~]+:)`)
-	// lateHeader is a header that comments, or YAML's own markers, come before.
+	// lateHeader matches a header that is preceded by comments or YAML markers.
 	lateHeader = regexp.MustCompile(`(?i)\A(?:[ \t]*(?:#.*|---.*|%.*)?\r?\n)+?[ \t]*(?:#cloud-config|#!/)`)
 	fileName   = regexp.MustCompile(`(?i)^([^\s{<#]*[/\\][^\s]*|[^\n{<#]+\.(ya?ml|cfg|conf|txt|sh|tpl|tftpl|tmpl|gz|ign|json|ps1))$`)
-	// otherSystem is what Talos, Ignition, cloudbase-init, Kairos or Bottlerocket read.
+	// otherSystem matches data for Talos, Ignition, cloudbase-init, Kairos or Bottlerocket.
 	otherSystem = regexp.MustCompile(`(?im)\A\s*(#ps1|rem\s+cmd|<powershell|<script|<\?xml|<unattend|-----BEGIN CERTIFICATE|#(kairos|node)-config)|` +
 		`^"?(machine|cluster|apiVersion)"?:|^"?version"?:\s*"?v1alpha|^\[settings|"(ignition|machine)"\s*:`)
 	otherCompression = []string{"\xfd7zXZ", "BZh", "\x28\xb5\x2f\xfd", "PK\x03\x04"}
 )
 
-// whyIgnored explains a content without a header that cloud-init knows. It returns nil for
-// one that is empty, or meant for another system.
+// whyIgnored explains why cloud-init ignores content that has no known header. It returns nil if
+// the content is empty or meant for another system.
 func whyIgnored(content string) *InputError {
 	cause := func(line int, problem, remedy string) *InputError {
 		return &InputError{Line: line, Problem: problem + ", so cloud-init ignores all of it", Remedy: remedy}
@@ -211,11 +213,11 @@ func whyIgnored(content string) *InputError {
 	case textfile.IsUTF16(content):
 		return cause(0, "it is encoded in UTF-16", "Save it as UTF-8 without a byte order mark (BOM)")
 	case strings.HasPrefix(content, textfile.BOM):
-		return cause(1, "it begins with a byte order mark (BOM)", `Save it as UTF-8 without one, or write trimprefix(file(…), "\ufeff")`)
+		return cause(1, "it begins with a byte order mark (BOM)", "Save it as UTF-8 without a BOM, or use trimprefix(file(…), \"\\ufeff\")")
 	case isGzip(content):
 		return cause(0, "it is compressed twice, or is a gzip part without the type application/gzip", "Compress it once")
 	case hasAnyPrefix(content, otherCompression):
-		return cause(0, "it is compressed with something else than gzip", "Compress it with base64gzip()")
+		return cause(0, "it is compressed with something other than gzip", "Compress it with base64gzip()")
 	case !utf8.ValidString(content) || strings.ContainsRune(content, 0):
 		return nil
 	case lateHeader.MatchString(text):
@@ -225,7 +227,7 @@ func whyIgnored(content string) *InputError {
 	case typeOf(textfile.Value(text)) != "":
 		return cause(1, "there is a quote or an invisible character before the header", "Remove it")
 	case isEncoded(trimmed):
-		return cause(0, "it is still in base64", "Use user_data_base64 for what is encoded once, such as the default output of cloudinit_config")
+		return cause(0, "it is still in base64", "Use user_data_base64 for data that is encoded once, such as the default output of cloudinit_config")
 	case strings.HasPrefix(trimmed, "http://") || strings.HasPrefix(trimmed, "https://"):
 		return cause(1, "it is a URL", "Put the line #include before it")
 	case fileName.MatchString(trimmed):
@@ -234,7 +236,7 @@ func whyIgnored(content string) *InputError {
 		return cause(1, "it looks like a cloud-config, but may lack its first line", "Begin with "+cloudConfig)
 	}
 	return cause(1, "it begins with no header that cloud-init knows",
-		"Begin with "+cloudConfig+", or with #!/bin/sh for a script. If another system reads the data, they reach it unchanged")
+		"Begin with "+cloudConfig+", or with #!/bin/sh for a script. If another system reads the data, it receives it unchanged")
 }
 
 func hasAnyPrefix(content string, prefixes []string) bool {
@@ -246,7 +248,7 @@ func hasAnyPrefix(content string, prefixes []string) bool {
 	return false
 }
 
-// isEncoded reports whether a text is gzip, or cloud-init's data, in base64.
+// isEncoded reports whether a text is base64-encoded gzip or cloud-init data.
 func isEncoded(text string) bool {
 	decoded, err := base64.StdEncoding.DecodeString(text)
 	return err == nil && (isGzip(string(decoded)) || isForCloudInit(textfile.Decode(string(decoded))))

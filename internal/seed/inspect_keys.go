@@ -8,8 +8,8 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// configKeys are top-level keys of a cloud-config. Others may be those of a newer cloud-init,
-// or of a module of the image's own, so only their misspellings are reported.
+// configKeys are known top-level keys of a cloud-config. Other keys may belong to a newer
+// cloud-init or to a custom module, so only misspellings of these are reported.
 var configKeys = strings.Fields(`bootcmd chpasswd disable_root disk_setup final_message fqdn fs_setup groups growpart hostname
 	keyboard locale manage_etc_hosts mounts ntp package_reboot_if_required package_update package_upgrade packages password phone_home
 	power_state preserve_hostname resize_rootfs runcmd ssh_authorized_keys ssh_deletekeys ssh_import_id ssh_keys ssh_pwauth timezone
@@ -17,11 +17,11 @@ var configKeys = strings.Fields(`bootcmd chpasswd disable_root disk_setup final_
 
 var (
 	separators = strings.NewReplacer("_", "", "-", "")
-	// baseSixty is what YAML 1.1 reads as a number, such as a MAC address of digits alone.
+	// baseSixty matches YAML 1.1 base 60 numbers, such as a MAC address of digits only.
 	baseSixty = regexp.MustCompile(`^[1-9][0-9]*(:[0-5]?[0-9])+$`)
 )
 
-// misspelt warns of keys that differ from a known one only in case, separators or a plural.
+// misspelt warns about keys that differ from a known one only in case, separators or a plural.
 func (in *inspection) misspelt(root *yaml.Node, known []string) {
 	stem := func(key string) string { return strings.TrimSuffix(separators.Replace(strings.ToLower(key)), "s") }
 	meant := map[string]string{}
@@ -30,7 +30,7 @@ func (in *inspection) misspelt(root *yaml.Node, known []string) {
 	}
 	for i := 0; i < len(root.Content); i += 2 {
 		if key := root.Content[i]; meant[stem(key.Value)] != "" && !slices.Contains(known, key.Value) {
-			in.warn(key.Line, "cloud-init does not know the key "+key.Value+" and ignores it", "Write "+meant[stem(key.Value)])
+			in.warn(key.Line, "cloud-init does not know the key "+key.Value+" and ignores it", "Use "+meant[stem(key.Value)])
 		}
 	}
 }
@@ -59,12 +59,12 @@ func (in *inspection) cloudConfig(content, mergeType string) {
 		case "runcmd", "bootcmd", "write_files":
 			in.list(key, value)
 		case "network":
-			in.warn(key.Line, "cloud-init does not take the network configuration from here", "Give it as network_config or interfaces")
+			in.warn(key.Line, "cloud-init does not read the network configuration from here", "Use network_config or interfaces instead")
 		}
 	}
 }
 
-// list inspects a list of commands or files, which its module takes whole or not at all.
+// list inspects a list of commands or files, which its module accepts or rejects as a whole.
 func (in *inspection) list(key, value *yaml.Node) {
 	if value.Kind == yaml.MappingNode || value.Kind == yaml.ScalarNode && value.Value != "" && value.Tag != "!!null" {
 		in.warn(key.Line, key.Value+" is not a list, so none of it is applied", `Begin each entry with "- "`)
@@ -80,7 +80,7 @@ func (in *inspection) list(key, value *yaml.Node) {
 	}
 }
 
-// InspectMetaData reports what cloud-init would ignore or drop of meta data.
+// InspectMetaData reports the parts of meta data that cloud-init would ignore or drop.
 func InspectMetaData(content string) Report {
 	in := newInspection()
 	if root := in.yaml(content); root != nil && root.Kind == yaml.MappingNode {
@@ -89,7 +89,8 @@ func InspectMetaData(content string) Report {
 	return in.Report
 }
 
-// InspectNetworkConfig reports what cloud-init would ignore or drop of a network configuration.
+// InspectNetworkConfig reports the parts of a network configuration that cloud-init would ignore or
+// drop.
 func InspectNetworkConfig(content string) Report {
 	in := newInspection()
 	root := in.yaml(content)
@@ -98,18 +99,18 @@ func InspectNetworkConfig(content string) Report {
 	}
 	if below := valueOf(root, "network"); below != nil {
 		if len(root.Content) > 2 {
-			in.warn(root.Line, "there are keys beside network, which cloud-init ignores", "Indent them below network")
+			in.warn(root.Line, "cloud-init ignores the keys at the same level as network", "Indent them below network")
 		}
 		root = below
 	}
 	switch version := valueOf(root, "version"); {
 	case version == nil:
 	case !isPlain(version):
-		in.warn(version.Line, "the version is a text and not a number, so the configuration is not applied", "Remove its quotes")
+		in.warn(version.Line, "the version is a string, not a number, so the configuration is not applied", "Remove its quotes")
 	case version.Value == "1" && valueOf(root, "config") == nil:
-		in.warn(version.Line, "version 1 has its interfaces in the list config, and there is none, so nothing is applied", "With ethernets it is version 2")
+		in.warn(version.Line, "version 1 requires its interfaces in a config list, which is missing, so nothing is applied", "If you use ethernets, set version: 2")
 	case version.Value == "2" && valueOf(root, "config") != nil:
-		in.warn(version.Line, "version 2 has no key config, so its entries are ignored", "With a list config it is version 1")
+		in.warn(version.Line, "version 2 has no key config, so its entries are ignored", "If you use a config list, set version: 1")
 	default:
 		in.misspelt(root, []string{"ethernets", "bonds", "bridges", "vlans", "wifis"})
 	}

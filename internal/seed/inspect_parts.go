@@ -19,7 +19,7 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// maxNesting bounds messages within messages, each of which is read once more.
+// maxNesting limits the depth of nested messages, since each level is read again.
 const maxNesting = 8
 
 var gzipType = regexp.MustCompile(`^application/(x-)?(gzip|gzipped|gunzip|gzip-compressed|compress|compressed)$`)
@@ -89,15 +89,15 @@ func (in *inspection) nextPart() {
 	in.part = fmt.Sprintf("part %d", in.parts)
 }
 
-// decode undoes a part's transfer encoding.
+// decode reverses a part's transfer encoding.
 func (in *inspection) decode(header textproto.MIMEHeader, body io.Reader) (string, bool) {
-	raw, _ := io.ReadAll(body) // cloud-init takes a last part without its closing boundary.
+	raw, _ := io.ReadAll(body) // cloud-init accepts a last part without its closing boundary.
 	content := string(raw)
 	switch strings.ToLower(header.Get("Content-Transfer-Encoding")) {
 	case "base64":
 		decoded, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(strings.Join(strings.Fields(content), ""), "="))
 		if err != nil {
-			in.warn(0, "it is declared as base64 and is not", "Encode it, or remove its Content-Transfer-Encoding header")
+			in.warn(0, "it is declared as base64 but is not", "Encode it, or remove its Content-Transfer-Encoding header")
 		}
 		return string(decoded), err == nil
 	case "quoted-printable":
@@ -105,8 +105,8 @@ func (in *inspection) decode(header textproto.MIMEHeader, body io.Reader) (strin
 		return string(decoded), err == nil
 	}
 	if i := strings.IndexFunc(content, func(r rune) bool { return r >= utf8.RuneSelf }); i >= 0 {
-		in.warn(1+strings.Count(content[:i], "\n"), "it has a character that is not ASCII, which cloud-init 22 garbles in a MIME part, or drops the part for",
-			"Keep to ASCII, or give the part in base64 with Content-Transfer-Encoding: base64")
+		in.warn(1+strings.Count(content[:i], "\n"), "it has a character that is not ASCII, so cloud-init 22 garbles or drops the MIME part",
+			"Use only ASCII, or encode the part in base64 with Content-Transfer-Encoding: base64")
 	}
 	return content, true
 }
@@ -123,14 +123,14 @@ func (in *inspection) typed(contentType, content, name, mergeType string) {
 		return
 	case contentType == typeScript && name != "":
 		if earlier, taken := in.scripts[name]; taken {
-			in.warn(0, "it has the file name of "+earlier+", whose script it overwrites", "Give each part its own filename")
+			in.warn(0, "it has the same file name as "+earlier+", whose script it overwrites", "Give each part its own filename")
 		}
 		in.scripts[name] = in.part
 	}
 	in.content(contentType, content, mergeType)
 }
 
-// archive inspects a cloud-config archive, whose entries are texts or mappings.
+// archive inspects a cloud-config archive, whose entries are strings or mappings.
 func (in *inspection) archive(content string) {
 	root := in.yaml(content)
 	if root == nil {

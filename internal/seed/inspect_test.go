@@ -17,7 +17,7 @@ import (
 
 const (
 	header = "#cloud-config\n"
-	// probe is what each case wants cloud-init to find: as this value, or in a script.
+	// probe is what cloud-init should find in each case, as this value or in a script.
 	probe  = "packages: [nginx]\n"
 	config = header + probe
 	script = "#!/bin/sh\necho nginx\n"
@@ -51,7 +51,7 @@ const (
 	named    = `Content-Disposition: attachment; filename="a.sh"`
 )
 
-// userData have the start of their warning, or "" where cloud-init finds the probe.
+// userData has test inputs with the start of their warning, or "" if cloud-init finds the probe.
 var userData = map[string]struct{ content, warns string }{
 	"cloud-config":            {config, ""},
 	"CRLF":                    {strings.ReplaceAll(config, "\n", "\r\n"), ""},
@@ -151,8 +151,8 @@ func TestDataOfOtherSystemsGetNoWarning(t *testing.T) {
 	}
 }
 
-// findProbes has cloud-init process each user data as at boot, and tells whether the probe
-// is in the merged configuration, among commands that would run, or in an executable script.
+// findProbes has cloud-init process each user data as at boot, and reports whether the probe is in
+// the merged configuration, in a command that would run, or in an executable script.
 const findProbes = `
 import base64, glob, json, logging, sys, tempfile
 from cloudinit import helpers, stages, util
@@ -178,7 +178,7 @@ def finds(data):
 json.dump([finds(base64.b64decode(each)) for each in json.load(sys.stdin)], sys.stdout)
 `
 
-// TestWarningsAgreeWithCloudInit wants a warning exactly where cloud-init loses the probe.
+// TestWarningsAgreeWithCloudInit expects a warning exactly when cloud-init drops the probe.
 func TestWarningsAgreeWithCloudInit(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("cloud-init"); err != nil {

@@ -14,11 +14,11 @@ import (
 	"terraform-provider-proxmox/internal/textfile"
 )
 
-// cloud-init reads YAML with PyYAML's safe loader, which is stricter than the parser here.
-// What it rejects, cloud-init logs and goes on without.
+// cloud-init reads YAML with PyYAML's safe loader, which is stricter than the parser here. If the
+// loader rejects a file, cloud-init logs that and continues without it.
 const dropsAll = ", so cloud-init drops the whole file"
 
-// yaml inspects a YAML document and returns its root; nil for one that is empty or invalid.
+// yaml inspects a YAML document and returns its root, or nil if it is empty or invalid.
 func (in *inspection) yaml(content string) *yaml.Node {
 	decoder := yaml.NewDecoder(strings.NewReader(content))
 	var first, second yaml.Node
@@ -45,7 +45,7 @@ func (in *inspection) yaml(content string) *yaml.Node {
 	return first.Content[0]
 }
 
-// walk visits a node and all below it, without following aliases.
+// walk visits a node and its descendants, without following aliases.
 func walk(node, parent *yaml.Node, visit func(node, parent *yaml.Node)) {
 	visit(node, parent)
 	for _, child := range node.Content {
@@ -57,8 +57,8 @@ func isPlain(node *yaml.Node) bool {
 	return node.Kind == yaml.ScalarNode && node.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle|yaml.LiteralStyle|yaml.FoldedStyle) == 0
 }
 
-// strayTab is the line of a tab that is not in a comment, or in quoted or block text; 0 for
-// none. Only there can another character take its place without changing the structure.
+// strayTab returns the line of a tab outside comments and quoted or block text, or 0. Only in those
+// places can another character replace a tab without changing the structure.
 func strayTab(content string) int {
 	if !strings.Contains(content, "\t") {
 		return 0
@@ -94,7 +94,7 @@ var (
 func (in *inspection) node(node, parent *yaml.Node, anchors map[string]bool) {
 	const quote = "Put the value in quotes"
 	if node.Anchor != "" && (anchors[node.Anchor] || !anchor.MatchString(node.Anchor)) {
-		in.warn(node.Line, "an anchor (&) is defined twice, or has other characters than letters, digits, - and _"+dropsAll, "Rename it")
+		in.warn(node.Line, "an anchor (&) is defined twice, or has characters other than letters, digits, - and _"+dropsAll, "Rename it")
 	}
 	anchors[node.Anchor] = true
 	switch {
@@ -104,7 +104,7 @@ func (in *inspection) node(node, parent *yaml.Node, anchors map[string]bool) {
 		in.mapping(node)
 	case !isPlain(node) || parent == nil:
 	case node.Value == "=" && parent.Kind == yaml.SequenceNode, node.Value == "<<" && parent.Kind == yaml.SequenceNode:
-		in.warn(node.Line, "a bare = or << is no text in YAML 1.1"+dropsAll, quote)
+		in.warn(node.Line, "a bare = or << is not a string in YAML 1.1"+dropsAll, quote)
 	case parent.Style&yaml.FlowStyle != 0 && strings.Contains(node.Value, "?"):
 		in.warn(node.Line, "there is a ? in an unquoted value within [ ] or { }"+dropsAll, quote)
 	case date.MatchString(node.Value):
@@ -120,13 +120,13 @@ func (in *inspection) mapping(node *yaml.Node) {
 		key, value := node.Content[i], node.Content[i+1]
 		switch earlier, twice := lines[key.Value]; {
 		case key.Kind == yaml.MappingNode || key.Kind == yaml.SequenceNode:
-			in.warn(key.Line, "a key is a mapping or a list, as an unrendered {{ … }} is"+dropsAll, "Put the value in quotes, or begin a template with ## template: jinja")
+			in.warn(key.Line, "a key is a mapping or a list, such as an unrendered {{ … }}"+dropsAll, "Put the value in quotes, or begin a template with ## template: jinja")
 		case twice && key.Value != "<<":
-			in.warn(key.Line, fmt.Sprintf("a key is given twice, so its value of line %d is dropped", earlier), "Merge the two")
+			in.warn(key.Line, fmt.Sprintf("a key appears twice, so its value on line %d is dropped", earlier), "Merge the two")
 		case isPlain(key) && strings.IndexAny(key.Value, "\u00a0\u200b"+textfile.BOM) == 0:
-			in.warn(key.Line, "a key begins with a no-break space or an invisible character, so it is not recognised", "Indent with plain spaces")
+			in.warn(key.Line, "a key begins with a no-break space or an invisible character, so it is not recognized", "Indent with plain spaces")
 		case isPlain(value) && (value.Value == "=" || value.Value == "<<"):
-			in.warn(value.Line, "a bare = or << is no text in YAML 1.1"+dropsAll, "Put the value in quotes")
+			in.warn(value.Line, "a bare = or << is not a string in YAML 1.1"+dropsAll, "Put the value in quotes")
 		}
 		lines[key.Value] = key.Line
 		if slices.Contains([]string{"ssh_authorized_keys", "ssh-authorized-keys", "public-keys"}, key.Value) {
@@ -139,7 +139,7 @@ func (in *inspection) publicKeys(keys *yaml.Node) {
 	for _, key := range append([]*yaml.Node{keys}, keys.Content...) {
 		if in.PrivateKey == nil && textfile.HasPrivateKey(key.Value) {
 			in.PrivateKey = &InputError{
-				Part: in.part, Line: key.Line, Problem: "a private key is among the public SSH keys", Remedy: "Give the public key, from the file that ends in .pub",
+				Part: in.part, Line: key.Line, Problem: "a private key is among the public SSH keys", Remedy: "Use the public key, from the file that ends in .pub",
 			}
 		}
 	}

@@ -10,26 +10,26 @@ import (
 	"terraform-provider-proxmox/internal/textfile"
 )
 
-// Login is who may sign in to the guest. It stands beside the user data, which stay as
-// they are: cloud-init adds the keys that the meta data name to those of the user data,
-// and takes from vendor data what the user data do not say.
+// Login is who may log in to the guest. It is passed separately and leaves the user data unchanged:
+// cloud-init adds the keys in the meta data to those in the user data, and uses vendor data for
+// anything that the user data does not set.
 type Login struct {
-	// User is the default user's name; "" is the one that the image has.
+	// User is the default user's name, or "" for the image's default.
 	User string
-	// Password is the user's, in plain or already hashed; "" is none.
+	// Password is the user's password, in plain text or already hashed, or "" for none.
 	Password string
-	// Owner is the random id of the guest or the image, which salts the hash.
+	// Owner is the random ID of the guest or the image, which salts the hash.
 	Owner string
 	// Keys are the user's public SSH keys.
 	Keys []string
 }
 
-// VendorData adds user and password to vendor data, which may be empty.
+// VendorData adds the user and password to the given vendor data, which may be empty.
 func (l Login) VendorData(given string) (string, error) {
 	if l.User == "" && l.Password == "" {
 		return given, nil
 	}
-	// A user that is a text instead of an object is deprecated.
+	// A user given as a string instead of an object is deprecated.
 	var config struct {
 		User     map[string]string `yaml:"user,omitempty"`
 		Password string            `yaml:"password,omitempty"`
@@ -52,8 +52,8 @@ func (l Login) VendorData(given string) (string, error) {
 	return joinParts(given, cloudConfig+"\n"+text), nil
 }
 
-// joinParts makes one message of two texts for cloud-init, of which the second overrules
-// the first. One that is a message itself becomes a part as it is.
+// joinParts combines two texts into one MIME message, in which the second overrides the first. A
+// text that is already a message is included unchanged.
 func joinParts(first, second string) string {
 	if strings.TrimSpace(first) == "" {
 		return second
@@ -69,8 +69,9 @@ func joinParts(first, second string) string {
 	return message + "\n--" + boundary + "--\n"
 }
 
-// CheckLogin checks that user data leave a login its effect, or a part of one. Only what
-// of it is set matters, not its value. named is set where the user is named beside them.
+// CheckLogin checks that the user data does not override a login, or a part of one. Only which
+// fields are set matters, not their values. named reports whether the user is set outside the user
+// data.
 func CheckLogin(userData string, l Login, named bool) error {
 	if unpacked, err := gunzip(userData, MaxContent); err == nil {
 		userData = unpacked
@@ -83,16 +84,16 @@ func CheckLogin(userData string, l Login, named bool) error {
 	}
 	if !isForCloudInit(userData) {
 		return &InputError{
-			Problem: "the user data are not cloud-init's, and the system that reads them would ignore it",
+			Problem: "the user data is not cloud-init's, and the system that reads it would ignore this attribute",
 			Remedy:  "Set it in the user data, in that system's own format",
 		}
 	}
 	if !isCloudConfig(userData) {
-		return nil // What a script or an include does is not known here.
+		return nil // The effect of a script or an include is not known here.
 	}
 	config, err := mapping(userData)
 	if err != nil {
-		return nil //nolint:nilerr // The user data's own check says so.
+		return nil //nolint:nilerr // CheckUserData reports this.
 	}
 	if conflict := l.conflict(config, named); conflict != nil {
 		return conflict
@@ -101,18 +102,18 @@ func CheckLogin(userData string, l Login, named bool) error {
 }
 
 // InspectLogin is [CheckLogin] for the cloud-configs within a MIME message, an archive or a
-// template; nil where they leave the login its effect.
+// template. It returns nil if they do not override the login.
 func InspectLogin(userData string, l Login, named bool) *InputError {
 	merged := &yaml.Node{Kind: yaml.MappingNode}
 	for _, config := range slices.Backward(inspectUserData(userData).configs) {
-		merged.Content = append(merged.Content, config.Content...) // The first of a key is found.
+		merged.Content = append(merged.Content, config.Content...) // Lookups find the first occurrence of a key.
 	}
 	return l.conflict(merged, named)
 }
 
 func (l Login) conflict(config *yaml.Node, named bool) *InputError {
 	said := func(key string) *InputError {
-		return &InputError{Problem: "the user data have " + key + " themselves, which would override it", Remedy: "Set it in one place only"}
+		return &InputError{Problem: "the user data also sets " + key + ", which would override this attribute", Remedy: "Set it in one place only"}
 	}
 	password := valueOf(config, "chpasswd")
 	switch {
@@ -124,17 +125,17 @@ func (l Login) conflict(config *yaml.Node, named bool) *InputError {
 		return said("chpasswd with users")
 	case !named && valueOf(config, "user") == nil && lacksDefault(valueOf(config, "users")):
 		return &InputError{
-			Problem: "the users of the user data lack default, so there is no user that it could apply to",
-			Remedy:  "Add default to them, or name the user beside the user data",
+			Problem: "users in the user data does not include default, so there is no user for this attribute to apply to",
+			Remedy:  "Add default to users, or set the user attribute",
 		}
 	case (l.User != "" || l.Password != "") && isOff(valueOf(config, "vendor_data")):
-		return &InputError{Problem: "the user data disable vendor_data, which carries it", Remedy: "Remove that setting"}
+		return &InputError{Problem: "the user data disables vendor_data, which is how this attribute reaches the guest", Remedy: "Remove that setting"}
 	}
 	return nil
 }
 
-// lacksDefault reports whether a list of users leaves out the default one, which is
-// there where nothing is said of users.
+// lacksDefault reports whether a list of users omits the default user, which exists if users is not
+// set.
 func lacksDefault(users *yaml.Node) bool {
 	if users == nil || users.Kind != yaml.SequenceNode {
 		return false

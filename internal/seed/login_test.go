@@ -14,7 +14,7 @@ func TestCheckLogin(t *testing.T) {
 		userData string
 		login    seed.Login
 		named    bool
-		says     string // "" for what is fine.
+		says     string // "" if there is no conflict.
 	}{
 		"no user data":                     {"", user, true, ""},
 		"a cloud-config":                   {"#cloud-config\npackages: [nginx]\n", password, false, ""},
@@ -43,7 +43,7 @@ func TestCheckLogin(t *testing.T) {
 	}
 }
 
-// TestPasswords holds the hashes against what `openssl passwd -6` makes.
+// TestPasswords compares the hashes with the output of `openssl passwd -6`.
 func TestPasswords(t *testing.T) {
 	t.Parallel()
 	for password, want := range map[string]string{

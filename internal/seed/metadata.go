@@ -9,11 +9,10 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// InstanceID derives an instance id from what runs once per instance: the
-// others may change without cloud-init taking the guest for a new one. Scope is
-// what else tells instances apart, such as the guest's own id; it may be empty. So may
-// login, which is what the configuration says of who signs in, but for a password: the
-// id is in the state, where a guess could be tried by it.
+// InstanceID derives an instance ID from the inputs that run once per instance, so that the others
+// can change without cloud-init treating the guest as new. scope further distinguishes instances,
+// such as by the guest's own ID, and may be empty. login is the optional login configuration,
+// without the password: the ID is in the state, where it could be used to test guesses.
 func InstanceID(scope string, f Files, login ...string) string {
 	digest := sha256.New()
 	for _, part := range append([]string{scope, f.UserData, f.VendorData}, login...) {
@@ -23,8 +22,8 @@ func InstanceID(scope string, f Files, login ...string) string {
 	return "iid-" + hex.EncodeToString(digest.Sum(nil))[:16]
 }
 
-// MetaData writes the usual meta data. A host name may be empty. keys are public SSH
-// keys for the default user.
+// MetaData renders the standard meta data. hostName may be empty. keys are public SSH keys for the
+// default user.
 func MetaData(instanceID, hostName string, keys ...string) (string, error) {
 	return YAML(struct {
 		InstanceID string   `yaml:"instance-id"`
@@ -33,14 +32,14 @@ func MetaData(instanceID, hostName string, keys ...string) (string, error) {
 	}{instanceID, hostName, keys})
 }
 
-// Interface is a network interface as the guest is to set it up.
+// Interface is the configuration of a network interface in the guest.
 type Interface struct {
-	// Name is what the guest calls it ("eth0"), MAC how it finds it.
+	// Name is the interface's name in the guest ("eth0"). MAC identifies it.
 	Name, MAC string
-	// Addresses are static, with their prefix lengths; gateways may be empty.
+	// Addresses are static, with prefix lengths. The gateways may be empty.
 	Addresses          []string
 	Gateway4, Gateway6 string
-	// DHCP4 and DHCP6 ask for addresses, Auto6 takes the router's word.
+	// DHCP4 and DHCP6 enable DHCP. Auto6 accepts router advertisements.
 	DHCP4, DHCP6, Auto6 bool
 }
 
@@ -70,9 +69,9 @@ type nameservers struct {
 	Search    []string `yaml:"search,omitempty"`
 }
 
-// NetworkConfig writes a network configuration of version 2. Interfaces are
-// matched by their addresses and named: not every system's renderer keeps the
-// kernel's name for one that is only matched.
+// NetworkConfig renders a version 2 network configuration. Interfaces are matched by MAC address
+// and also named, because not every renderer keeps the kernel's name for an interface that is only
+// matched.
 func NetworkConfig(interfaces []Interface, servers, search []string) (string, error) {
 	plan := netplan{Version: 2, Ethernets: map[string]ethernet{}}
 	for _, each := range interfaces {
@@ -83,7 +82,7 @@ func NetworkConfig(interfaces []Interface, servers, search []string) (string, er
 		if each.Auto6 {
 			e.AcceptRA = new(true)
 		}
-		// "default" is a word that older cloud-inits do not know.
+		// Older cloud-init versions do not support "default" as a route's destination.
 		if each.Gateway4 != "" {
 			e.Routes = append(e.Routes, route{"0.0.0.0/0", each.Gateway4})
 		}
@@ -98,7 +97,7 @@ func NetworkConfig(interfaces []Interface, servers, search []string) (string, er
 	return YAML(plan)
 }
 
-// YAML writes a value; the keys of maps are sorted.
+// YAML marshals a value, with map keys sorted.
 func YAML(value any) (string, error) {
 	text, err := yaml.Marshal(value)
 	if err != nil {

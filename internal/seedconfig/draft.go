@@ -10,25 +10,24 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// Draft is a seed whose plan is being made.
+// Draft holds the inputs for planning a seed.
 type Draft struct {
 	Config, State Model
-	// There is set where the state names an image that is in its place.
+	// There is set if the image in the state exists.
 	There bool
-	// Moved is set where the image has to go to another place, whatever is in
-	// it.
+	// Moved is set if the image must be uploaded to a new location, regardless of its contents.
 	Moved bool
-	// WasGiven is set where the instance id in state was configured, so that it
-	// changes when it no longer is.
+	// WasGiven is set if the instance ID in the state was configured, so that it changes when it is
+	// removed from the configuration.
 	WasGiven bool
-	// Context is what else the image depends on; nil where it is not known yet.
+	// Context holds the image's other inputs, or is nil if they are not known yet.
 	Context *Context
-	// SameContext is set where it is what the image in state was made with.
+	// SameContext is set if the image in the state was built with the same Context.
 	SameContext bool
 }
 
-// Plan is the seed after apply. An image that is the one wanted stays; of
-// another one nothing is known until it is in its place.
+// Plan returns the planned seed. An image that matches the configuration is kept. A new image's
+// attributes are unknown until it is uploaded.
 func (d Draft) Plan(ctx context.Context) (Model, error) {
 	planned := d.Config
 	planned.hideSecrets()
@@ -54,7 +53,7 @@ func (d Draft) Plan(ctx context.Context) (Model, error) {
 	switch {
 	case !d.Config.InstanceID.IsNull():
 	case image.Digest == "" || !stays && d.Config.UsesSecrets():
-		// Write-only parts may be others at apply.
+		// Write-only values may differ at apply.
 		planned.InstanceID = types.StringUnknown()
 	default:
 		planned.InstanceID = tfbase.TextOrNull(image.InstanceID)
@@ -62,7 +61,7 @@ func (d Draft) Plan(ctx context.Context) (Model, error) {
 	return planned, nil
 }
 
-// same reports whether nothing of what the image is made of differs.
+// same reports whether all inputs of the image are unchanged.
 func (d Draft) same() bool {
 	given := !d.Config.InstanceID.IsNull()
 	if given && !d.Config.InstanceID.Equal(d.State.InstanceID) || !given && d.WasGiven {
@@ -71,15 +70,14 @@ func (d Draft) same() bool {
 	return (d.SameContext || d.unread()) && d.Config.SameInputs(d.State)
 }
 
-// unread reports whether nobody said what is in the image: an import cannot read
-// it, and a configuration that is generated from one says nothing. Such an image is
-// kept.
+// unread reports whether the image was imported and no contents are configured. An import cannot
+// read the contents, so a generated configuration has none. Such an image is kept.
 func (d Draft) unread() bool {
 	silent := !slices.ContainsFunc(d.Config.content(), func(value attr.Value) bool { return !value.IsNull() })
 	return silent && d.State.InstanceID.IsNull()
 }
 
-// image is the image that is configured, without a digest while it is not known.
+// image builds the configured image. It has no digest while any input is unknown.
 func (d Draft) image(ctx context.Context) (Image, error) {
 	if d.Context == nil || !d.Config.Known(ctx) {
 		return Image{}, nil
@@ -87,7 +85,7 @@ func (d Draft) image(ctx context.Context) (Image, error) {
 	return d.Config.Image(*d.Context)
 }
 
-// Settle completes a planned seed with what is known once its image is made.
+// Settle fills in the planned seed's computed values once its image is built.
 func (m *Model) Settle(name Name, instanceID string, size int64) {
 	m.VolumeID, m.SHA256, m.Size = types.StringValue(name.String()), types.StringValue(name.Digest), types.Int64Value(size)
 	if m.InstanceID.IsUnknown() {
@@ -95,12 +93,12 @@ func (m *Model) Settle(name Name, instanceID string, size int64) {
 	}
 }
 
-// Lose says that there is no image.
+// Lose records that there is no image.
 func (m *Model) Lose() {
 	m.VolumeID, m.SHA256, m.Size = types.StringNull(), types.StringNull(), types.Int64Null()
 }
 
-// forget makes what depends on the image known after apply.
+// forget marks the values that depend on the image as unknown.
 func (m *Model) forget() {
 	m.VolumeID, m.SHA256, m.Size = types.StringUnknown(), types.StringUnknown(), types.Int64Unknown()
 }

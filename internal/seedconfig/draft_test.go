@@ -7,14 +7,14 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
-// given is a configuration of user data alone.
+// given returns a configuration with only user data.
 func given(userData string) Model {
 	m := NullModel(map[string]attr.Type{})
 	m.Storage, m.UserData = types.StringValue("seeds"), types.StringValue(userData)
 	return m
 }
 
-// placed is the state after a configuration was applied.
+// placed returns the state after a configuration is applied.
 func placed(t *testing.T, config Model) Model {
 	t.Helper()
 	image, err := config.Image(Context{})
@@ -58,7 +58,7 @@ func TestDraft(t *testing.T) {
 		gone, moved, wasGiven  bool
 		noContext, sameContext bool
 		image                  int
-		instance               string // "old", "unknown", or the id itself; "" is any other that is known.
+		instance               string // "old", "unknown", or the ID itself. "" means any other known ID.
 	}{
 		"nothing changed":          {config: given(script), state: placed(t, given(script)), sameContext: true, image: same, instance: "old"},
 		"other user data":          {config: given(other), state: placed(t, given(script)), sameContext: true, image: fresh},
@@ -118,8 +118,8 @@ func TestDraft(t *testing.T) {
 	}
 }
 
-// TestDigestOfAPassword: guesses at a password cannot be tried by what the state and the
-// image's name have.
+// TestDigestOfAPassword checks that the digest in the state and the image's name cannot be used to
+// test password guesses.
 func TestDigestOfAPassword(t *testing.T) {
 	t.Parallel()
 	made := func(password string, version int64) (digest, checksum string) {

@@ -16,7 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/textfile"
 )
 
-// Model is the values of [Form.Attributes].
+// Model holds the values of [Form.Attributes].
 type Model struct {
 	Storage                types.String  `tfsdk:"storage"`
 	UserData               types.String  `tfsdk:"user_data"`
@@ -45,21 +45,21 @@ type Model struct {
 	Size                   types.Int64   `tfsdk:"size"`
 }
 
-// Context is what an image depends on beside the configuration.
+// Context holds the inputs of an image other than its configuration.
 type Context struct {
-	// Owner is the random id of the guest or the image, which salts a password; it may
-	// be empty where there is none.
+	// Owner is the random ID of the guest or the image, which salts the password. It may be empty
+	// if there is no password.
 	Owner string
-	// Scope tells the instance ids of guests apart; it may be empty.
+	// Scope distinguishes the instance IDs of different guests. It may be empty.
 	Scope string
-	// HostName is the host name that holds when none is given.
+	// HostName is the default host name.
 	HostName string
-	// MACs are the addresses of a guest's network devices by slot, nil where the
-	// configuration gives them.
+	// MACs are the addresses of a guest's network devices by slot, or nil if the configuration sets
+	// them.
 	MACs map[string]string
 }
 
-// content are the values that the image is made of, instance_id included.
+// content returns the values that the image is built from, including instance_id.
 func (m Model) content() []attr.Value {
 	return []attr.Value{
 		m.UserData, m.UserDataWO, m.UserDataBase64, m.User, m.SSHKeys, m.PasswordWO,
@@ -72,13 +72,13 @@ func (m Model) UsesSecrets() bool {
 	return !m.PasswordWO.IsNull() || !m.UserDataWO.IsNull() || !m.VendorDataWO.IsNull() || !m.MetaDataWO.IsNull() || !m.NetworkConfigWO.IsNull()
 }
 
-// hideSecrets takes out what no plan and no state may hold.
+// hideSecrets clears the write-only values, which must not be in a plan or state.
 func (m *Model) hideSecrets() {
 	m.PasswordWO, m.UserDataWO, m.VendorDataWO, m.MetaDataWO = types.StringNull(), types.StringNull(), types.StringNull(), types.StringNull()
 	m.NetworkConfigWO = types.DynamicNull()
 }
 
-// Known reports whether a configuration's content is known to its last value.
+// Known reports whether a configuration's content is fully known.
 func (m Model) Known(ctx context.Context) bool {
 	return !slices.ContainsFunc(m.content(), func(value attr.Value) bool {
 		raw, err := value.ToTerraformValue(ctx)
@@ -86,8 +86,8 @@ func (m Model) Known(ctx context.Context) bool {
 	})
 }
 
-// SameInputs reports whether two configurations mean the same image, as far as
-// a state can tell: of write-only parts it knows the versions.
+// SameInputs reports whether two configurations describe the same image. Write-only values are
+// compared by their versions, since the state has nothing else.
 func (m Model) SameInputs(other Model) bool {
 	pairs := [][2]attr.Value{
 		{m.UserData, other.UserData},
@@ -109,7 +109,7 @@ func (m Model) SameInputs(other Model) bool {
 	return !slices.ContainsFunc(pairs, func(pair [2]attr.Value) bool { return !pair[0].Equal(pair[1]) })
 }
 
-// files are the files as far as they are given: what is not known is empty.
+// files returns the configured files. Unknown ones are empty.
 func (m Model) files() (seed.Files, error) {
 	network, err := networkText(m.NetworkConfig, m.NetworkConfigWO)
 	if err != nil {
@@ -122,7 +122,7 @@ func (m Model) files() (seed.Files, error) {
 	}, err
 }
 
-// userData are the user data in whichever way they are given.
+// userData returns the user data from whichever attribute sets it.
 func (m Model) userData() (string, error) {
 	if m.UserDataBase64.ValueString() == "" {
 		return first(m.UserData, m.UserDataWO), nil
@@ -134,13 +134,13 @@ func (m Model) userData() (string, error) {
 	return string(content), nil
 }
 
-// login is who may sign in, as configured.
+// login returns the configured login.
 func (m Model) login(c Context) seed.Login {
 	return seed.Login{User: m.User.ValueString(), Password: textfile.Decode(m.PasswordWO.ValueString()), Owner: c.Owner, Keys: settings.KeyList.Items(m.SSHKeys)}
 }
 
-// loginID is what of the login makes another instance: with another user, other keys or
-// a new version of the password cloud-init has to set them up again.
+// loginID returns the parts of the login that go into the instance ID, so that cloud-init applies a
+// new user, new keys or a new password version.
 func (m Model) loginID() []string {
 	if m.User.IsNull() && m.SSHKeys.IsNull() && m.PasswordWOVersion.IsNull() {
 		return nil
@@ -148,8 +148,7 @@ func (m Model) loginID() []string {
 	return []string{m.User.ValueString(), strings.Join(settings.KeyList.Items(m.SSHKeys), "\n"), m.PasswordWOVersion.String()}
 }
 
-// CheckSize fails where a configuration has more than a seed may have, as far as
-// it is known.
+// CheckSize returns an error if the known parts of a configuration exceed the size limit of a seed.
 func (m Model) CheckSize() error {
 	files, err := m.files()
 	if err != nil {
@@ -158,17 +157,17 @@ func (m Model) CheckSize() error {
 	return files.CheckSize()
 }
 
-// Image is the image that a configuration means.
+// Image is the image built from a configuration.
 type Image struct {
 	*seed.Image
 	InstanceID string
-	// Digest tells it from the owner's other images. It is in the state and in the image's
-	// name, where a guess at a password could be tried by the image's own: so it is that of
-	// the image with the password's version in place of the hash.
+	// Digest distinguishes the image from the owner's other images. It appears in the state and in
+	// the image's name, where the real digest could be used to test password guesses. It is
+	// therefore the digest of the image with the password's version in place of its hash.
 	Digest string
 }
 
-// Image makes the image.
+// Image builds the image.
 func (m Model) Image(c Context) (Image, error) {
 	files, err := m.files()
 	if err != nil {
@@ -199,7 +198,7 @@ func (m Model) Image(c Context) (Image, error) {
 	}
 	named := image
 	if login.Password != "" {
-		login.Password = "$6$version$" + m.PasswordWOVersion.String() // In the form of a hash, which stays as it is.
+		login.Password = "$6$version$" + m.PasswordWOVersion.String() // This looks like a hash, so it is not hashed again.
 		if named, err = withLogin(files, login); err != nil {
 			return Image{}, err
 		}
@@ -234,8 +233,7 @@ func text(value attr.Value) string {
 	return text.ValueString()
 }
 
-// NullModel is a seed of which nothing is known, with the types that an object
-// of the attributes has.
+// NullModel returns a seed with all values null, typed to match the attributes.
 func NullModel(attributes map[string]attr.Type) Model {
 	m := Model{SSHKeys: types.ListNull(types.StringType), Interfaces: types.MapNull(types.StringType)}
 	if typ, ok := attributes["interfaces"].(types.MapType); ok {

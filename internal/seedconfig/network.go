@@ -14,7 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/seed"
 )
 
-// network writes the network configuration that the interfaces mean.
+// network renders the interfaces as a network configuration.
 func (m Model) network(macs map[string]string) (string, error) {
 	elements := m.Interfaces.Elements()
 	var interfaces []seed.Interface
@@ -51,11 +51,11 @@ func (m Model) network(macs map[string]string) (string, error) {
 	return seed.NetworkConfig(interfaces, servers, search)
 }
 
-// errNetworkForm is a network configuration that is neither text nor an object.
-var errNetworkForm = errors.New("a network configuration is an object, or YAML as a text")
+// errNetworkForm means that a network configuration is neither a string nor an object.
+var errNetworkForm = errors.New("a network configuration must be an object or a YAML string")
 
-// networkText is the network configuration that is given in one of the ways; ""
-// for none, and for one that is not known.
+// networkText returns the first network configuration that is set, as text. It returns "" if none
+// is set or it is unknown.
 func networkText(values ...types.Dynamic) (string, error) {
 	for _, value := range values {
 		switch given := value.UnderlyingValue().(type) {
@@ -71,8 +71,7 @@ func networkText(values ...types.Dynamic) (string, error) {
 	return "", nil
 }
 
-// plain is a value without Terraform's types. An attribute that is null is as one
-// that is left out.
+// plain converts a Terraform value to plain Go values. Null attributes are omitted.
 func plain(value attr.Value) any {
 	if value == nil || value.IsNull() || value.IsUnknown() {
 		return nil

@@ -16,19 +16,18 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// Name is what an image's volume is called: by an id of its owner's own, which
-// nobody else uses, and by the digest of [Image], so that another image never
-// replaces one that a guest still reads.
+// Name is the name of an image's volume. It contains the owner's unique ID and the digest of the
+// [Image], so that a new image never overwrites one that a guest still reads.
 type Name struct{ Storage, UID, Digest string }
 
-// String is the volume's id.
+// String returns the volume ID.
 func (n Name) String() string { return n.Storage + ":iso/" + n.file() }
 
 func (n Name) file() string { return n.UID + "-" + n.Digest + ".iso" }
 
 var nameForm = regexp.MustCompile(`^([^:]+):iso/([0-9a-f-]{36})-([0-9a-f]{64})\.iso$`)
 
-// ParseName reads a volume's id.
+// ParseName parses a seed's volume ID.
 func ParseName(volid string) (Name, bool) {
 	match := nameForm.FindStringSubmatch(volid)
 	if match == nil {
@@ -50,8 +49,8 @@ func Put(ctx context.Context, client *proxmox.Client, node string, name Name, im
 	})
 }
 
-// CheckStorage checks that a node can keep a seed on a storage, where the token
-// may upload it and delete it again, and adds an error at the attribute if not.
+// CheckStorage checks that a node can store a seed on a storage, and that the token may upload and
+// delete it. Otherwise it adds an error at the attribute.
 func CheckStorage(ctx context.Context, client *proxmox.Client, node, storage string, at path.Path, diags *diag.Diagnostics) {
 	storages, err := client.View.Storages(ctx, node)
 	if err != nil {
@@ -68,8 +67,8 @@ func CheckStorage(ctx context.Context, client *proxmox.Client, node, storage str
 	use.Check(ctx, client, diags)
 }
 
-// Users lists the VMs that name an image. Where VMs could not be asked the error
-// is one of [proxmox.IsUnasked], beside the users that were found.
+// Users lists the VMs that refer to an image. If some VMs could not be read, it returns the users
+// found along with an error that satisfies [proxmox.IsUnasked].
 func Users(ctx context.Context, client *proxmox.Client, node, volid string) ([]proxmox.VolumeUser, error) {
 	storage, _, err := codec.SplitVolID(volid)
 	if err != nil {
@@ -82,7 +81,7 @@ func Users(ctx context.Context, client *proxmox.Client, node, volid string) ([]p
 	return client.Storage.VolumeUsers(ctx, node, shared, volid)
 }
 
-// AddInUse adds the error that an image stays for those who hold it.
+// AddInUse adds the error that an image cannot be deleted because VMs use it.
 func AddInUse(diags *diag.Diagnostics, volid string, users []proxmox.VolumeUser) {
 	var names []string
 	for _, user := range users {
@@ -92,8 +91,8 @@ func AddInUse(diags *diag.Diagnostics, volid string, users []proxmox.VolumeUser)
 		". Eject it from their CD-ROM drives, or stop them if that change is pending, and apply again.")
 }
 
-// Look finds an image as its storage lists it. One that is not there, nor its
-// storage, has no size.
+// Look returns an image as its storage lists it. If the image or the storage does not exist, the
+// size is 0.
 func Look(ctx context.Context, client *proxmox.Client, node, volid string) (proxmox.Volume, error) {
 	storage, _, err := codec.SplitVolID(volid)
 	if err != nil {
@@ -114,7 +113,7 @@ func Look(ctx context.Context, client *proxmox.Client, node, volid string) (prox
 	return proxmox.Volume{}, nil
 }
 
-// Size is the size in bytes of an image that [Look] finds.
+// Size returns the size in bytes of the image that [Look] finds.
 func Size(ctx context.Context, client *proxmox.Client, node, volid string) (int64, error) {
 	image, err := Look(ctx, client, node, volid)
 	return int64(image.Size), err

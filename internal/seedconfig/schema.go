@@ -1,5 +1,5 @@
-// Package seedconfig is what the resources share that make cloud-init seeds: their
-// attributes, the image that these mean, and its place on a storage.
+// Package seedconfig is shared by the resources that build cloud-init seeds. It has their
+// attributes, builds the image from them, and manages it on a storage.
 package seedconfig
 
 import (
@@ -22,16 +22,16 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// Form is in which of the resources the attributes are.
+// Form selects the variant of the attributes for a resource.
 type Form struct {
-	// OfGuest is set where the seed belongs to one guest: interfaces are keyed
-	// by its network devices, whose addresses are known.
+	// OfGuest is set if the seed belongs to one guest. Interfaces are then keyed by its network
+	// devices, whose MAC addresses are known.
 	OfGuest bool
-	// HostName says what the host name is that is not given.
+	// HostName documents the default host name.
 	HostName string
 }
 
-// Attributes are the attributes of a seed.
+// Attributes returns the schema attributes of a seed.
 func (f Form) Attributes() map[string]schema.Attribute {
 	attributes := map[string]schema.Attribute{
 		"storage": schema.StringAttribute{
@@ -66,26 +66,26 @@ func (f Form) Attributes() map[string]schema.Attribute {
 			"that it cannot be used to guess the password."),
 		"size": computed.Int64("The image's size in bytes, as the storage lists it."),
 	}
-	addText(attributes, "user_data", userData, "The user data. The plan warns of what cloud-init would ignore or drop. The data are passed unchanged, "+
-		"also those of other systems (Talos, Ignition, cloudbase-init).", "user_data_base64")
+	addText(attributes, "user_data", userData, "The user data. The plan warns about parts that cloud-init would ignore or drop. The "+
+		"data is passed unchanged, including data for other systems (Talos, Ignition, cloudbase-init).", "user_data_base64")
 	attributes["user_data_base64"] = schema.StringAttribute{
 		Optional: true, Validators: []validator.String{encoded{userData}},
 		MarkdownDescription: "Like `user_data`, in base64, for binary or compressed data: `filebase64(…)` or `base64gzip(…)`.",
 	}
 	addLogin(attributes)
-	addText(attributes, "vendor_data", vendorData, "The vendor data, in the format of user data. User data override it.")
+	addText(attributes, "vendor_data", vendorData, "The vendor data, in the format of user data. User data overrides it.")
 	addText(attributes, "meta_data", metaData, "The meta data: YAML with an `instance-id`. Defaults to meta data generated from `instance_id`, `host_name` and `ssh_keys`.", "instance_id", "host_name", "ssh_keys")
 	addNetworkConfig(attributes)
 	return attributes
 }
 
-// addLogin adds who may sign in. All of it is named as in cloud_init.
+// addLogin adds the login attributes, named as in cloud_init.
 func addLogin(attributes map[string]schema.Attribute) {
 	const secret, given = "password_wo", "given"
 	attributes["user"] = schema.StringAttribute{
 		Optional: true, Validators: []validator.String{stringvalidator.LengthAtLeast(1), login{seed.Login{User: given}}},
-		MarkdownDescription: "The user to create instead of the image's default user. Like `ssh_keys` and `password_wo`, it is passed separately from `user_data`, which stay " +
-			"unchanged and must be for cloud-init if set.",
+		MarkdownDescription: "The user to create instead of the image's default user. Like `ssh_keys` and `password_wo`, it is passed " +
+			"separately from `user_data`, which stays unchanged and must be for cloud-init if set.",
 	}
 	attributes["ssh_keys"] = schema.ListAttribute{
 		Optional: true, ElementType: types.StringType, Validators: []validator.List{listvalidator.ValueStringsAre(validators.SSHKeys()), login{seed.Login{Keys: []string{given}}}},
@@ -93,14 +93,14 @@ func addLogin(attributes map[string]schema.Attribute) {
 	}
 	attributes[secret] = schema.StringAttribute{
 		Optional: true, WriteOnly: true, Validators: []validator.String{stringvalidator.LengthAtLeast(1), along(version(secret)), login{seed.Login{Password: given}}},
-		MarkdownDescription: "The user's password. It is write-only: it is in no state or plan, and the image contains its hash. A value that begins with `$6$` is used as a hash. " +
-			"The guest gets a new password when `" + version(secret) + "` changes.",
+		MarkdownDescription: "The user's password. It is write-only: it is not stored in the state or plan, and the image contains its " +
+			"hash. A value that begins with `$6$` is used as a hash. The guest gets a new password when `" + version(secret) + "` changes.",
 	}
 	addVersion(attributes, secret)
 }
 
-// addText adds a file of a seed, in plain and write-only. It leaves no room for
-// the others that are named.
+// addText adds the plain and write-only attributes of a seed file. They conflict with the
+// attributes in others.
 func addText(attributes map[string]schema.Attribute, name string, check fileValidator, doc string, others ...string) {
 	secret := name + "_wo"
 	checks := []validator.String{check}
@@ -135,12 +135,12 @@ func addNetworkConfig(attributes map[string]schema.Attribute) {
 
 func secretDoc(name string) string {
 	secret := name + "_wo"
-	return "As `" + name + "`, but write-only. The state contains only hashes of it, against which guesses can be tested: a short password is not safe, but its hash (`$6$…`) or " +
+	return "Like `" + name + "`, but write-only. The state contains only hashes of it, against which guesses can be tested: a short password is not safe, but its hash (`$6$…`) or " +
 		"a long random one is. It is written again when `" + version(secret) +
 		"` changes, or with any other change of the seed."
 }
 
-// version is the attribute whose change writes a write-only one again.
+// version returns the name of the attribute that triggers a rewrite of a write-only one.
 func version(secret string) string { return secret + "_version" }
 
 func addVersion(attributes map[string]schema.Attribute, secret string) {
@@ -158,7 +158,7 @@ func (f Form) interfaces() schema.Attribute {
 	keys := validators.Slot(guestconfig.NetworkSlots)
 	doc := "The addresses, by network device: `net0` is the guest's `eth0`, found by its MAC address."
 	if !f.OfGuest {
-		keys = stringvalidator.RegexMatches(regexp.MustCompile(`^[a-z][a-z0-9_.-]{0,14}$`), "is an interface's name in the guest, such as eth0")
+		keys = stringvalidator.RegexMatches(regexp.MustCompile(`^[a-z][a-z0-9_.-]{0,14}$`), "must be an interface name in the guest, such as eth0")
 		doc = "The addresses, by the interface's name in the guest, such as `eth0`. The interface is matched by its MAC address and given this name."
 		attributes["mac_address"] = schema.StringAttribute{
 			Required: true, Validators: []validator.String{validators.MAC()},
@@ -172,7 +172,7 @@ func (f Form) interfaces() schema.Attribute {
 	}
 }
 
-// Ways in which an interface gets its address.
+// Methods of assigning an address to an interface.
 const (
 	methodStatic = "static"
 	methodDHCP   = "dhcp"

@@ -15,8 +15,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// InSnapshots describes the snapshots of VMs that have an image in a drive; "" for none.
-// A VM that is rolled back to one cannot start without the image.
+// InSnapshots describes the VM snapshots that have an image in a drive, or returns "". A VM that is
+// rolled back to one cannot start without the image.
 func InSnapshots(ctx context.Context, client *proxmox.Client, node, volid string) (string, error) {
 	storage, _, err := codec.SplitVolID(volid)
 	if err != nil {
@@ -30,22 +30,22 @@ func InSnapshots(ctx context.Context, client *proxmox.Client, node, volid string
 	return strings.Join(snapshots, "; "), err
 }
 
-// OnlyInSnapshot lists the seeds of a VM's own that this snapshot refers to, and no other.
-// Call it before the snapshot is deleted, and [DeleteUnused] afterwards.
+// OnlyInSnapshot lists a VM's own seeds that no snapshot but this one refers to. Call it before
+// deleting the snapshot, and [DeleteUnused] afterwards.
 func OnlyInSnapshot(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, snapshot string, diags *diag.Diagnostics) []string {
 	if guest.GuestKind() != guestconfig.KindVM {
 		return nil
 	}
 	snapshots, err := client.VMs.SnapshotsByVolume(ctx, guest.Node, guest.VMID)
-	explain.AddWarning(diags, fmt.Sprintf("look for outdated seeds in the snapshots of %s", guest), err)
+	explain.AddWarning(diags, fmt.Sprintf("check for outdated seeds in the snapshots of %s", guest), err)
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(snapshots)), func(volid string) bool {
 		name, isSeed := ParseName(volid)
 		return !isSeed || name.UID != guest.UID || slices.ContainsFunc(snapshots[volid], func(each string) bool { return each != snapshot })
 	})
 }
 
-// DeleteUnused deletes those of a VM's seeds that are in no drive. What stays is deleted by
-// the VM's next update, or with the VM.
+// DeleteUnused deletes those of a VM's seeds that are not in a drive. The rest are deleted by the
+// VM's next update, or with the VM.
 func DeleteUnused(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, volids []string, diags *diag.Diagnostics) {
 	for _, volid := range volids {
 		own, err := client.Gate.Own(ctx, guest)

@@ -18,11 +18,11 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// fileValidator accepts the content of one of a seed's files.
+// fileValidator validates the content of a seed file.
 type fileValidator struct {
 	what  string
 	check func(content string) error
-	// inspect finds what cloud-init would ignore of a content that check accepts.
+	// inspect finds the parts that cloud-init would ignore in content that check accepts.
 	inspect func(content string) seed.Report
 }
 
@@ -39,7 +39,7 @@ func (v fileValidator) ValidateString(_ context.Context, req validator.StringReq
 	content := req.ConfigValue.ValueString()
 	if len(content) > seed.MaxContent {
 		resp.Diagnostics.AddAttributeError(req.Path, "The "+v.what+" is too large",
-			fmt.Sprintf("It has %d bytes; the files of a seed may have %d together.", len(content), seed.MaxContent))
+			fmt.Sprintf("It has %d bytes; the files of a seed may total at most %d.", len(content), seed.MaxContent))
 		return
 	}
 	err := v.check(content)
@@ -49,8 +49,8 @@ func (v fileValidator) ValidateString(_ context.Context, req validator.StringReq
 	}
 }
 
-// warn adds one warning for all findings. They are no errors: such a seed can be applied, and
-// a guest may be running with it.
+// warn adds one warning for all findings. They are not errors, because such a seed can be applied
+// and a guest may already be running with it.
 func (v fileValidator) warn(at path.Path, report seed.Report, diags *diag.Diagnostics) {
 	if report.PrivateKey != nil {
 		validators.AddPrivateKeyError(diags, at, fmt.Sprintf("%s: %v.", at, report.PrivateKey))
@@ -72,13 +72,13 @@ func (v fileValidator) refuse(at path.Path, err error, diags *diag.Diagnostics) 
 	}
 }
 
-// encoded accepts the content of a file in base64.
+// encoded validates base64-encoded file content.
 type encoded struct{ fileValidator }
 
 func (v encoded) ValidateString(ctx context.Context, req validator.StringRequest, resp *validator.StringResponse) {
 	content, err := base64.StdEncoding.DecodeString(req.ConfigValue.ValueString())
 	if err != nil {
-		resp.Diagnostics.AddAttributeError(req.Path, "The "+v.what+" is not in base64", "Write it with filebase64() or base64encode().")
+		resp.Diagnostics.AddAttributeError(req.Path, "The "+v.what+" is not in base64", "Encode it with filebase64() or base64encode().")
 		return
 	}
 	if !req.ConfigValue.IsNull() && !req.ConfigValue.IsUnknown() {
@@ -87,11 +87,10 @@ func (v encoded) ValidateString(ctx context.Context, req validator.StringRequest
 	v.fileValidator.ValidateString(ctx, req, resp)
 }
 
-// login accepts a part of who may sign in, where the user data beside it leave it its
-// effect.
+// login validates that the user data does not override a login attribute.
 type login struct{ part seed.Login }
 
-func (login) Description(context.Context) string { return "must fit the user data" }
+func (login) Description(context.Context) string { return "must not conflict with the user data" }
 
 func (l login) MarkdownDescription(ctx context.Context) string { return l.Description(ctx) }
 
@@ -115,16 +114,16 @@ func (l login) check(ctx context.Context, config tfsdk.Config, at path.Path, val
 	m := Model{UserData: given("user_data"), UserDataWO: given("user_data_wo"), UserDataBase64: given("user_data_base64")}
 	userData, err := m.userData()
 	if err != nil {
-		return // Its own check says so.
+		return // The attribute's own validator reports this.
 	}
 	if err := seed.CheckLogin(userData, l.part, !given("user").IsNull()); err != nil {
-		diags.AddAttributeError(at, "The user data conflict with "+at.String(), fmt.Sprintf("%v.", err))
+		diags.AddAttributeError(at, "The user data conflicts with "+at.String(), fmt.Sprintf("%v.", err))
 	} else if conflict := seed.InspectLogin(userData, l.part, !given("user").IsNull()); conflict != nil {
-		diags.AddAttributeWarning(at, "The user data conflict with "+at.String(), fmt.Sprintf("%v.", conflict))
+		diags.AddAttributeWarning(at, "The user data conflicts with "+at.String(), fmt.Sprintf("%v.", conflict))
 	}
 }
 
-// networkValidator accepts a network configuration, as a text or as an object.
+// networkValidator validates a network configuration given as a string or an object.
 type networkValidator struct{ fileValidator }
 
 func (v networkValidator) ValidateDynamic(ctx context.Context, req validator.DynamicRequest, resp *validator.DynamicResponse) {
@@ -156,10 +155,10 @@ func (v networkValidator) ValidateDynamic(ctx context.Context, req validator.Dyn
 	}
 }
 
-// method accepts a way of having an address that fits the address beside it.
+// method validates that the assignment method is consistent with the address.
 type method struct{}
 
-func (method) Description(context.Context) string { return "must fit the address" }
+func (method) Description(context.Context) string { return "must be consistent with the address" }
 
 func (m method) MarkdownDescription(ctx context.Context) string { return m.Description(ctx) }
 
@@ -171,7 +170,7 @@ func (method) ValidateString(ctx context.Context, req validator.StringRequest, r
 	resp.Diagnostics.Append(req.Config.GetAttribute(ctx, req.Path.ParentPath().AtName("address"), &address)...)
 	switch static := req.ConfigValue.ValueString() == methodStatic; {
 	case static && address.IsNull():
-		resp.Diagnostics.AddAttributeError(req.Path, "No address is configured", "The method is static: give the address with its prefix length.")
+		resp.Diagnostics.AddAttributeError(req.Path, "No address is configured", "The method is static: set address, with its prefix length.")
 	case !static && !address.IsNull():
 		resp.Diagnostics.AddAttributeError(req.Path, "The address conflicts with the method", "An address requires the method static. Remove one of the two.")
 	}

@@ -35,7 +35,7 @@ func readLocal(path string, known localFile) (localFile, error) {
 	if err := checkFile(path); err != nil {
 		return localFile{}, err
 	}
-	file, err := os.Open(path) //nolint:gosec // The user's own.
+	file, err := os.Open(path) //nolint:gosec // The user configures this path.
 	if err != nil {
 		return localFile{}, err
 	}
@@ -58,7 +58,7 @@ func diskSize(path, name string) int64 {
 	if checkFile(path) != nil {
 		return 0
 	}
-	file, err := os.Open(path) //nolint:gosec // The user's own.
+	file, err := os.Open(path) //nolint:gosec // The user configures this path.
 	if err != nil {
 		return 0
 	}
@@ -82,7 +82,7 @@ func diskSize(path, name string) int64 {
 
 // upload reads a local file from the start and logs its progress.
 type upload struct {
-	ctx  context.Context //nolint:containedctx // It lives as long as a request.
+	ctx  context.Context //nolint:containedctx // The reader lives only as long as one request.
 	path string
 	size int64
 

@@ -9,8 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 )
 
-// TestAccSeedISO_examples plans what users are shown, and applies one that has
-// both resources.
+// TestAccSeedISO_examples plans the documented examples, and applies one that has both resources.
 func TestAccSeedISO_examples(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)

@@ -58,7 +58,7 @@ func (b *bench) write(lines ...string) {
 	acctest.Must(b.T, b.Write(b.Provider()+block(b.storage, lines...)))
 }
 
-// apply applies and wants an empty plan afterwards; it returns the seed.
+// apply applies, expects an empty plan afterwards, and returns the seed.
 func (b *bench) apply(lines ...string) cli.Resource {
 	b.Helper()
 	b.write(lines...)
@@ -70,7 +70,7 @@ func (b *bench) apply(lines ...string) cli.Resource {
 	return acctest.Resource(b.T, b.Workspace, address)
 }
 
-// refused wants a plan that fails with these words.
+// refused expects the plan to fail with these words.
 func (b *bench) refused(words ...string) {
 	b.Helper()
 	_, output, err := b.Plan(context.Background())
@@ -90,7 +90,7 @@ func text(r cli.Resource, name string) string {
 	return value
 }
 
-// volumes are the volume ids of the storage's images, with a seed's own uid.
+// volumes returns the volume IDs on the storage that contain a seed's uid.
 func (b *bench) volumes(uid string) []string {
 	b.Helper()
 	var found []string
@@ -116,7 +116,7 @@ func sorted(texts []string) []string {
 	return texts
 }
 
-// TestAccSeedISO_lifecycle goes once through everything that happens to a seed.
+// TestAccSeedISO_lifecycle runs a seed through its whole lifecycle.
 func TestAccSeedISO_lifecycle(t *testing.T) {
 	t.Parallel()
 	acctest.EachVersion(t, lifecycle)
@@ -137,7 +137,7 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 		}
 	}
 
-	// Another network keeps the instance, other user data make another one.
+	// Changing the network keeps the instance ID; changing the user data does not.
 	network := `interfaces = { eth0 = { mac_address = "BC:24:11:00:00:01", ipv4 = { address = "10.0.0.11/24", gateway = "10.0.0.1" } } }`
 	second := b.apply(userData, `host_name = "web-1"`, network)
 	if text(second, "instance_id") != text(first, "instance_id") || text(second, "sha256") == text(first, "sha256") {
@@ -152,14 +152,14 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 	}
 	b.wantVolumes(uid, text(second, "volume_id"), text(third, "volume_id"))
 
-	// Back again: the same inputs have the same image and the same name.
+	// Reverting gives the same image and the same name.
 	fourth := b.apply(userData, `host_name = "web-1"`, network)
 	if text(fourth, "volume_id") != text(second, "volume_id") {
 		t.Errorf("the same inputs have the image %s, and had %s", text(fourth, "volume_id"), text(second, "volume_id"))
 	}
 	b.wantVolumes(uid, text(third, "volume_id"), text(fourth, "volume_id"))
 
-	// An id of one's own, and its end.
+	// Set a custom instance ID, then remove it.
 	given := b.apply(userData, `host_name = "web-1"`, network, `instance_id = "mine"`)
 	if text(given, "instance_id") != "mine" {
 		t.Errorf("the instance id is %q", text(given, "instance_id"))
@@ -180,7 +180,7 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 	if left := b.volumes(text(back, "volume_id")); len(left) > 0 {
 		t.Errorf("left: %v", left)
 	}
-	for _, each := range b.volumes(uid) { // Forgotten with the state that knew them.
+	for _, each := range b.volumes(uid) { // These were only recorded in the removed state.
 		acctest.Must(t, b.Hand.DeleteImage(context.Background(), b.Node, each))
 	}
 }
@@ -234,7 +234,7 @@ func TestAccSeedISO_refused(t *testing.T) {
 	}
 }
 
-// TestAccSeedISO_storageAway is about storages that exist and cannot be used.
+// TestAccSeedISO_storageAway covers storages that exist but cannot be used.
 func TestAccSeedISO_storageAway(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
@@ -257,7 +257,7 @@ func TestAccSeedISO_storageAway(t *testing.T) {
 	acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")
 }
 
-// TestAccSeedISO_drift replaces an image that is gone or changed.
+// TestAccSeedISO_drift checks that a missing or changed image is replaced.
 func TestAccSeedISO_drift(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, acctest.New(t))
@@ -281,7 +281,7 @@ func TestAccSeedISO_drift(t *testing.T) {
 	}
 }
 
-// TestAccSeedISO_goneIsGone destroys what somebody else deleted before.
+// TestAccSeedISO_goneIsGone destroys a seed that was already deleted outside Terraform.
 func TestAccSeedISO_goneIsGone(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
@@ -291,8 +291,8 @@ func TestAccSeedISO_goneIsGone(t *testing.T) {
 	acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve", "-refresh=false")
 }
 
-// TestAccSeedISO_secret keeps write-only user data out of the state, the plan
-// and the log.
+// TestAccSeedISO_secret checks that write-only user data stays out of the state, the plan and the
+// log.
 func TestAccSeedISO_secret(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, acctest.New(t))
@@ -306,7 +306,7 @@ func TestAccSeedISO_secret(t *testing.T) {
 		}
 	}
 	first := b.apply(config(1, secret)...)
-	// Without another version other data stay unwritten.
+	// New data is not written unless the version changes.
 	same := b.apply(config(1, secret+"-too")...)
 	if text(same, "sha256") != text(first, "sha256") {
 		t.Error("the image changes without another version")
@@ -315,7 +315,7 @@ func TestAccSeedISO_secret(t *testing.T) {
 	if text(second, "sha256") == text(first, "sha256") || text(second, "instance_id") == text(first, "instance_id") {
 		t.Error("another version leaves the image as it was")
 	}
-	// Import: versions are new, the image is the same.
+	// After an import the versions are new, but the image is the same.
 	acctest.MustRun(t, b.Workspace, "state", "rm", address)
 	acctest.MustRun(t, b.Workspace, "import", address, b.Node+"/"+text(second, "volume_id"))
 	if imported := b.apply(config(2, secret+"-too")...); text(imported, "volume_id") != text(second, "volume_id") {
@@ -330,11 +330,11 @@ func TestAccSeedISO_secret(t *testing.T) {
 		}
 	}
 	acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")
-	// The first image, which the removed state alone knew, goes with the second.
+	// The first image, which only the removed state recorded, is deleted with the second.
 	b.wantVolumes(text(first, "uid"))
 }
 
-// TestAccSeedISO_faults survives what goes wrong on the way.
+// TestAccSeedISO_faults checks recovery from injected faults.
 func TestAccSeedISO_faults(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
@@ -366,14 +366,14 @@ func TestAccSeedISO_faults(t *testing.T) {
 		if err == nil || !strings.Contains(output, "checksum mismatch") {
 			t.Errorf("the apply says: %v\n%s", err, output)
 		}
-		b.apply(userData) // The half-made seed is replaced.
+		b.apply(userData) // The incomplete seed is replaced.
 		acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")
 		b.wantVolumes("iso/")
 	})
 }
 
-// TestAccSeedISO_notListed keeps an image in mind that was uploaded and could not
-// be listed then.
+// TestAccSeedISO_notListed checks that the state records an uploaded image that could not be
+// listed.
 func TestAccSeedISO_notListed(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, acctest.New(t))
@@ -392,8 +392,8 @@ func TestAccSeedISO_notListed(t *testing.T) {
 	b.wantVolumes(text(seed, "uid"))
 }
 
-// TestAccSeedISO_nodeAway keeps an image of a shared storage as long as a VM that
-// may hold it cannot be asked.
+// TestAccSeedISO_nodeAway checks that an image on a shared storage is kept while a VM that may use
+// it is unreachable.
 func TestAccSeedISO_nodeAway(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
@@ -414,8 +414,7 @@ func TestAccSeedISO_nodeAway(t *testing.T) {
 	b.wantVolumes(text(seed, "uid"))
 }
 
-// TestAccSeedISO_leastPrivilege uses the two roles of the documentation and
-// nothing else.
+// TestAccSeedISO_leastPrivilege uses only the two documented roles.
 func TestAccSeedISO_leastPrivilege(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
@@ -427,11 +426,11 @@ func TestAccSeedISO_leastPrivilege(t *testing.T) {
 	acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")
 	b.wantVolumes(text(seed, "uid"))
 
-	// Elsewhere the seed role is not held, which the plan says.
+	// The token lacks the seed role on other storages, and the plan reports that.
 	acctest.Must(t, b.Write(b.Provider()+block("shared-nfs", userData)))
 	b.refused("Cannot store seeds on shared-nfs: the API token lacks privileges",
 		"Datastore.AllocateTemplate on /storage/shared-nfs, to upload ISO images", "Datastore.Allocate on /storage/shared-nfs, to delete ISO images")
-	// A storage where it may upload and, once it has, not delete.
+	// A storage where the token may upload and then loses the privilege to delete.
 	ctx := context.Background()
 	grant := func(role, kind, holder string) {
 		acctest.Must(t, b.Hand.Call(ctx, http.MethodPut, "/access/acl", byhand.Params{

@@ -12,10 +12,9 @@ import (
 	"terraform-provider-proxmox/internal/storagefiles"
 )
 
-// ImportState takes over an image by its volume id, with the node before it
-// where several nodes have a storage of that name: "pve1/seeds:iso/….iso".
-// What is in the image cannot be read, but its name holds a digest: an
-// unchanged configuration uploads nothing.
+// ImportState imports an image by its volume ID. If several nodes have a storage of that name, the
+// node comes first: "pve1/seeds:iso/….iso". The image's contents cannot be read, but its name
+// contains a digest, so an unchanged configuration uploads nothing.
 func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	found, name, ok := storagefiles.Import(ctx, &r.ResourceBase, req, resp, parseName)
 	if !ok {
@@ -32,7 +31,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 func parseName(volid string) (seedconfig.Name, error) {
 	name, ours := seedconfig.ParseName(volid)
 	if !ours {
-		return name, errors.New("it is not a seed of this provider: give the volume id, such as seeds:iso/<uid>-<sha256>.iso, or node/volume id")
+		return name, errors.New("it is not a seed of this provider: use a volume id such as seeds:iso/<uid>-<sha256>.iso, optionally prefixed with \"<node>/\"")
 	}
 	return name, nil
 }

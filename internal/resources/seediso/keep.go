@@ -16,8 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// compose makes the image that is configured and completes the plan with what
-// is known of it then.
+// compose builds the configured image and fills in the plan's computed values.
 func compose(config model, plan *model) (seedconfig.Image, seedconfig.Name, error) {
 	if plan.UID.IsUnknown() {
 		plan.UID = types.StringValue(codec.NewUID())
@@ -35,12 +34,11 @@ func compose(config model, plan *model) (seedconfig.Image, seedconfig.Name, erro
 type keeper struct {
 	client *proxmox.Client
 	diags  *diag.Diagnostics
-	// ctime is when the image was written that was uploaded; 0 for none.
+	// ctime is the creation time of the uploaded image, or 0 if none was uploaded.
 	ctime int64
 }
 
-// replace uploads the image that is configured and returns the images that are
-// outdated then.
+// replace uploads the configured image and returns the images that are now outdated.
 func (k *keeper) replace(ctx context.Context, config, state model, plan *model, outdated []image) []image {
 	made, name, err := compose(config, plan)
 	if err != nil {
@@ -63,8 +61,7 @@ func (k *keeper) replace(ctx context.Context, config, state model, plan *model, 
 	return slices.DeleteFunc(outdated, func(each image) bool { return each == fresh })
 }
 
-// collect deletes the outdated images that no VM or snapshot names any more, and returns
-// the others.
+// collect deletes the outdated images that no VM or snapshot refers to, and returns the rest.
 func (k keeper) collect(ctx context.Context, outdated []image) []image {
 	return slices.DeleteFunc(outdated, func(each image) bool {
 		users, err := k.users(ctx, each)
@@ -82,9 +79,8 @@ func (k keeper) collect(ctx context.Context, outdated []image) []image {
 	})
 }
 
-// remove deletes an image. VMs that were made here and hold it still have it
-// taken out of their drives first; any other VM that holds it stops the
-// deletion, and so does a snapshot.
+// remove deletes an image, after ejecting it from the managed VMs that still use it. An unmanaged
+// VM or a snapshot that refers to it prevents the deletion.
 func (k keeper) remove(ctx context.Context, held image) {
 	action := "delete the seed " + held.VolID
 	users, err := k.users(ctx, held)
@@ -125,13 +121,13 @@ func (k keeper) remove(ctx context.Context, held image) {
 	explain.AddError(k.diags, action, err)
 }
 
-// strays are images of the resource that no state knows: of an update that was killed
-// before its upload was written into one. Their names have the resource's own uid.
+// strays returns the resource's images that no state records, left by an update that was killed
+// after its upload. Their names contain the resource's uid.
 func (k keeper) strays(ctx context.Context, state model, known []image) []image {
 	node := state.Node.ValueString()
 	images, err := k.client.Storage.Content(ctx, node, state.Storage.ValueString(), "iso")
 	if err != nil && !apierrors.IsNoStorage(err) {
-		explain.AddWarning(k.diags, "look for images that an interrupted run left", err)
+		explain.AddWarning(k.diags, "check for images left by an interrupted run", err)
 	}
 	var strays []image
 	for _, each := range images {

@@ -26,19 +26,19 @@ type listResource struct{ Resource }
 // NewList returns the list resource.
 func NewList() tflist.ListResource { return &listResource{*New()} }
 
-// filter is which images are asked for.
+// filter selects the images to list.
 type filter struct {
 	Node    types.String `tfsdk:"node"`
 	Storage types.String `tfsdk:"storage"`
 }
 
-// ListResourceConfigSchema describes what can be asked for.
+// ListResourceConfigSchema defines the filters.
 func (l *listResource) ListResourceConfigSchema(_ context.Context, _ tflist.ListResourceSchemaRequest, resp *tflist.ListResourceSchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Lists the seed images that `proxmox_seed_iso` uploaded, recognised by their names.\n\n" +
-			"An image on a shared storage is listed once, and so is an outdated one that was not deleted yet. Other ISO images are not listed, nor are the seeds " +
-			"of VMs in the provider's `vmid_range`, which belong to the `seed` of their `proxmox_vm`. A warning names what cannot be read, such as an offline " +
-			"node, and the seeds that may belong to a VM there.",
+		MarkdownDescription: "Lists the seed images that `proxmox_seed_iso` uploaded, recognized by their names.\n\nAn image on a shared " +
+			"storage is listed once. Outdated images that have not been deleted yet are listed too. Other ISO images are not " +
+			"listed, nor are the seeds of VMs in the provider's `vmid_range`, which belong to the `seed` of their `proxmox_vm`. " +
+			"Anything that cannot be read, such as an offline node, is reported in a warning, along with the seeds that may belong to a VM there.",
 		Attributes: map[string]schema.Attribute{
 			"node": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{validators.NodeName()}, MarkdownDescription: "Only images that are available on this node.",
@@ -80,7 +80,7 @@ type census struct {
 	bounds proxmox.VMIDRange
 }
 
-// candidates are all seeds, after what could not be read.
+// candidates returns the read errors, followed by all seeds.
 func (c *census) candidates(ctx context.Context) ([]listing.Candidate, error) {
 	found, gaps, err := c.files.Search(ctx)
 	if err != nil {
@@ -93,7 +93,7 @@ func (c *census) candidates(ctx context.Context) ([]listing.Candidate, error) {
 	if len(found) == 0 {
 		return candidates, nil
 	}
-	// The seeds of guests are named by the guests' uids.
+	// A guest's own seed is named after the guest's uid.
 	guests, unread, err := listing.UIDs(ctx, c.files.Client, c.bounds, guestconfig.KindVM)
 	if err != nil {
 		return nil, err

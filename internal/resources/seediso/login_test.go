@@ -8,8 +8,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestPassword: one that is not changed makes no difference, and where its image is lost,
-// the new one is the same instance to the guest, though its salt is another.
+// TestPassword checks that an unchanged password causes no diff, and that the replacement for a
+// lost image keeps the instance ID although its salt differs.
 func TestPassword(t *testing.T) {
 	t.Parallel()
 	const password = "correct-horse-7-battery"

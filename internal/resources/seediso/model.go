@@ -23,13 +23,12 @@ type model struct {
 
 // Keys of private state.
 const (
-	// privateOutdated holds the images that were replaced and may still be in
-	// use.
+	// privateOutdated stores the replaced images that may still be in use.
 	privateOutdated = "outdated"
-	// privateGiven says that the instance id in state was configured, so that
-	// it changes when it no longer is.
+	// privateGiven records that the instance ID in the state was configured, so that it changes
+	// when it is removed from the configuration.
 	privateGiven = "instance_id_given"
-	// privateCTime holds when the image was written, seconds since 1970.
+	// privateCTime stores the image's creation time, in Unix seconds.
 	privateCTime = "ctime"
 )
 
@@ -44,13 +43,12 @@ func loadOutdated(ctx context.Context, from tfbase.PrivateReader, diags *diag.Di
 	return outdated
 }
 
-// current is the image that the state names; there is none after a drift.
+// current returns the image in the state. There is none after drift.
 func (m model) current() (image, bool) {
 	return image{m.Node.ValueString(), m.VolumeID.ValueString()}, m.VolumeID.ValueString() != ""
 }
 
-// identify writes the identity: the image that is current, with no volume where
-// it was lost.
+// identify sets the identity to the current image. It has no volume ID if the image was lost.
 func (m model) identify(ctx context.Context, identity *tfsdk.ResourceIdentity, diags *diag.Diagnostics) {
 	tfbase.SetIdentity(ctx, identity, map[string]attr.Value{"volume_id": m.VolumeID, "node": m.Node}, diags)
 }

@@ -12,8 +12,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// ModifyPlan decides whether an image is uploaded, and checks that it can be. A
-// plan that changes nothing makes no call.
+// ModifyPlan decides whether an image is uploaded, and checks that this is possible. An empty plan
+// makes no API call.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if req.Plan.Raw.IsNull() {
 		r.MayChange(ctx, req, resp)
@@ -36,11 +36,11 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, &d.plan)...)
 }
 
-// draft is a plan being made.
+// draft is a plan under construction.
 type draft struct {
 	config, state, plan model
 	creates             bool
-	// wasGiven is set where the instance id in state was configured.
+	// wasGiven is set if the instance ID in the state was configured.
 	wasGiven bool
 	diags    *diag.Diagnostics
 }
@@ -58,8 +58,8 @@ func (d *draft) planNode(data *tfbase.ProviderData) {
 	}
 }
 
-// planImage keeps the image that is there where it is the one wanted. A new one
-// in place of one that was lost or changed gets a new name.
+// planImage keeps the existing image if it matches the configuration. The replacement for a lost or
+// changed image gets a new name.
 func (d *draft) planImage(ctx context.Context) {
 	_, there := d.state.current()
 	planned, err := seedconfig.Draft{
@@ -79,7 +79,7 @@ func (d *draft) planImage(ctx context.Context) {
 // uploads reports whether applying the plan uploads an image.
 func (d *draft) uploads() bool { return d.plan.VolumeID.IsUnknown() }
 
-// check checks that the image can be put where it is to be.
+// check checks that the image can be stored at its planned location.
 func (r *Resource) check(ctx context.Context, d *draft) {
 	client := r.Client(d.diags)
 	node, storage := d.plan.Node, d.plan.Storage

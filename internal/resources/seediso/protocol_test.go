@@ -20,7 +20,7 @@ const (
 	deletion = contents + "/.+"
 )
 
-// newLab is a lab whose provider has a node and a range.
+// newLab returns a lab whose provider has a default node and a VMID range.
 func newLab(t *testing.T) *protocol.Lab {
 	t.Helper()
 	return protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{
@@ -29,15 +29,14 @@ func newLab(t *testing.T) *protocol.Lab {
 	})
 }
 
-// wanted is a seed of a script, which is another one with each text.
+// wanted returns the configuration of a seed with a script that echoes text.
 func wanted(text string, attributes protocol.Object) protocol.Object {
 	config := protocol.Object{"storage": "seeds", "user_data": "#!/bin/sh\necho " + text + "\n"}
 	maps.Copy(config, attributes)
 	return config
 }
 
-// apply applies without errors, and with nothing left to do; it returns the
-// volume id.
+// apply applies, expects no diagnostics and an empty plan afterwards, and returns the volume ID.
 func apply(t *testing.T, seed *protocol.Resource, config protocol.Object) string {
 	t.Helper()
 	if diagnostics := seed.Apply(t, config); len(diagnostics) != 0 {
@@ -57,7 +56,7 @@ func volume(seed *protocol.Resource) string {
 	return volid
 }
 
-// wantImages wants these images on the storage for seeds, and no others.
+// wantImages checks that the seeds storage has exactly these images.
 func wantImages(t *testing.T, lab *protocol.Lab, want ...string) {
 	t.Helper()
 	images, err := lab.Hand.Images(t.Context(), "pve1", "seeds")
@@ -73,8 +72,8 @@ func wantImages(t *testing.T, lab *protocol.Lab, want ...string) {
 	}
 }
 
-// TestImagesOfOneSeed: an image is replaced beside the one in use, which goes at
-// the next update, and none is left in the end.
+// TestImagesOfOneSeed checks that a new image is uploaded next to the one in use, that the next
+// update deletes the old one, and that destroy leaves none.
 func TestImagesOfOneSeed(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -94,15 +93,15 @@ func TestImagesOfOneSeed(t *testing.T) {
 	wantImages(t, lab)
 }
 
-// TestImageReplacedByHand: an image that somebody put in the place of the seed is
-// noticed, also where it has the same size.
+// TestImageReplacedByHand checks that a manually replaced image is detected, even if its size is
+// the same.
 func TestImageReplacedByHand(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
 	seed := lab.Manage(t, "proxmox_seed_iso")
 	for i, text := range []string{"one", "two"} {
 		volid, size := apply(t, seed, wanted(text, nil)), int(seed.State["size"].(float64))
-		lab.Clock().Skew(time.Duration(i+1) * time.Minute) // PVE tells seconds.
+		lab.Clock().Skew(time.Duration(i+1) * time.Minute) // PVE's timestamps have a resolution of one second.
 		protocol.Must(t, lab.Hand.UploadImage(t.Context(), "pve1", volid, make([]byte, size)))
 		lab.NextRun(t)
 		if said := seed.Refresh(t).Warnings(); len(said) != 1 || !strings.Contains(said[0].Summary, "was changed outside Terraform") {
@@ -114,8 +113,8 @@ func TestImageReplacedByHand(t *testing.T) {
 	}
 }
 
-// TestImageOfAKilledUpdate: an image of the seed that no state knows goes with it, and
-// one of another seed does not.
+// TestImageOfAKilledUpdate checks that destroy deletes the seed's orphaned image, but not another
+// seed's.
 func TestImageOfAKilledUpdate(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -133,8 +132,8 @@ func TestImageOfAKilledUpdate(t *testing.T) {
 	wantImages(t, lab, theirs)
 }
 
-// TestDriftOfASeed: an image that is gone or another one is told, and made anew
-// under another name; what somebody put in its place goes too.
+// TestDriftOfASeed checks that a missing or changed image is reported and uploaded again under a
+// new name, and that the changed file is deleted.
 func TestDriftOfASeed(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -156,7 +155,7 @@ func TestDriftOfASeed(t *testing.T) {
 	wantImages(t, lab, third)
 }
 
-// TestSeedThatCannotBeLookedAt stays in the state as it was.
+// TestSeedThatCannotBeLookedAt checks that a seed that cannot be read keeps its state.
 func TestSeedThatCannotBeLookedAt(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -185,8 +184,8 @@ func TestSeedThatCannotBeLookedAt(t *testing.T) {
 	}
 }
 
-// TestUploadFails: a refused upload leaves nothing behind to be destroyed; one
-// that may have begun stays known, so that its image is deleted.
+// TestUploadFails checks that a rejected upload leaves nothing in the state, while one that may
+// have started is recorded so that its image is deleted.
 func TestUploadFails(t *testing.T) {
 	t.Parallel()
 	refuse := pvelab.Fault{Method: http.MethodPost, Path: uploads, Status: http.StatusForbidden, Text: "not now", Times: -1}
@@ -252,7 +251,7 @@ func TestUploadFails(t *testing.T) {
 	})
 }
 
-// TestOutdatedImageThatStays: what cannot be deleted yet is told, and tried again.
+// TestOutdatedImageThatStays checks that a failed deletion is reported and retried.
 func TestOutdatedImageThatStays(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -274,8 +273,8 @@ func TestOutdatedImageThatStays(t *testing.T) {
 	wantImages(t, lab)
 }
 
-// TestSeedInUse: a VM that was made here gives up its image at a destroy; that of
-// somebody else keeps it.
+// TestSeedInUse checks that destroy ejects the image from a managed VM, and fails if an unmanaged
+// VM uses it.
 func TestSeedInUse(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -311,8 +310,8 @@ func TestSeedInUse(t *testing.T) {
 	}
 }
 
-// TestSeedThatIsNotLetGo: an image that could not be taken out of a drive of ours,
-// or whose users cannot be asked, stays, and so does the resource.
+// TestSeedThatIsNotLetGo checks that the image and the resource are kept if ejecting fails or the
+// image's users cannot be read.
 func TestSeedThatIsNotLetGo(t *testing.T) {
 	t.Parallel()
 	const uid = "5f0c1f3e-6a7b-4c8d-9e0f-000000020001"
@@ -348,7 +347,8 @@ func TestSeedThatIsNotLetGo(t *testing.T) {
 	}
 }
 
-// TestImportOfASharedSeed takes the provider's node for one that several see.
+// TestImportOfASharedSeed checks that importing from a shared storage uses the provider's default
+// node.
 func TestImportOfASharedSeed(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{"defaults": protocol.Object{"node": "pve2"}})
@@ -359,8 +359,8 @@ func TestImportOfASharedSeed(t *testing.T) {
 	}
 }
 
-// TestImportOfASeed finds the image by its volume id, with or without a node, and
-// by identity; an unchanged configuration uploads nothing.
+// TestImportOfASeed imports by volume ID, with or without a node, and by identity. An unchanged
+// configuration uploads nothing.
 func TestImportOfASeed(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -401,8 +401,8 @@ func TestImportOfASeed(t *testing.T) {
 	}
 }
 
-// TestPlaceOfASeed: a plan without a node, or on one that is not there, is refused
-// where that is configured; one that cannot ask yet leaves it to apply.
+// TestPlaceOfASeed checks that a missing or nonexistent node or an unsuitable storage is rejected
+// at its attribute, and that a check that cannot run yet is left to the apply.
 func TestPlaceOfASeed(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", nil)
@@ -426,7 +426,7 @@ func TestPlaceOfASeed(t *testing.T) {
 	}
 }
 
-// TestListOfSeedsFails tells what it cannot list, beside what it can.
+// TestListOfSeedsFails checks that read errors are reported alongside the results.
 func TestListOfSeedsFails(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -447,8 +447,8 @@ func TestListOfSeedsFails(t *testing.T) {
 	}
 }
 
-// TestFolderGone: somebody deletes the storage's last image, and PVE the folder that the
-// upload was to go to. On a storage with create-subdirs off it stays away.
+// TestFolderGone covers PVE removing the upload directory when the storage's last image is deleted.
+// With create-subdirs off, the directory is not recreated.
 func TestFolderGone(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)

@@ -1,5 +1,4 @@
-// Package seediso is proxmox_seed_iso, an image from which cloud-init sets up
-// guests.
+// Package seediso implements proxmox_seed_iso, an image from which cloud-init configures guests.
 package seediso
 
 import (
@@ -16,12 +15,12 @@ import (
 
 var _ tfbase.Importable = (*Resource)(nil)
 
-// Resource is proxmox_seed_iso.
+// Resource implements proxmox_seed_iso.
 type Resource struct{ tfbase.ResourceBase }
 
 // New returns the resource.
 func New() *Resource {
-	// Another content is another image, which takes the place of the old one.
+	// Changing the contents uploads a new image, with a new volume ID.
 	return &Resource{tfbase.ResourceBase{Name: "seed_iso", MutableIdentity: true}}
 }
 
@@ -40,8 +39,8 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		resp.Diagnostics.AddError("Cannot build the seed image", err.Error())
 		return
 	}
-	// The name goes into the state first: whatever becomes of the upload, the
-	// next run can delete it.
+	// Save the name first, so that the next run can delete the image whatever happens to the
+	// upload.
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	plan.identify(ctx, resp.Identity, &resp.Diagnostics)
 	tfbase.SetPrivate(ctx, resp.Private, privateGiven, !config.InstanceID.IsNull(), &resp.Diagnostics)
@@ -59,8 +58,8 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	tfbase.SetPrivate(ctx, resp.Private, privateCTime, int64(stored.CTime), &resp.Diagnostics)
 }
 
-// Read looks whether the image is still there. One that is missing, or was written by
-// somebody else, is replaced by a new one at the next apply.
+// Read checks that the image still exists. If it is missing or was overwritten, the next apply
+// uploads a new one.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	state, client := tfbase.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
 	if client == nil {
@@ -89,7 +88,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 }
 
-// drifted records that the image is not what was uploaded.
+// drifted records that the uploaded image is missing or was changed.
 func (r *Resource) drifted(ctx context.Context, state model, size int64, resp *resource.ReadResponse) {
 	held, _ := state.current()
 	summary, detail := "The seed "+held.VolID+" is gone", "The next apply uploads a new one."
@@ -103,8 +102,8 @@ func (r *Resource) drifted(ctx context.Context, state model, size int64, resp *r
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
 
-// Update uploads another image beside the old one, which VMs use until they
-// have changed over. What earlier updates left goes now.
+// Update uploads a new image next to the old one, which VMs use until they switch over. It also
+// deletes images left by earlier updates.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	config := tfbase.Get[model](ctx, req.Config, &resp.Diagnostics)
 	plan := tfbase.Get[model](ctx, req.Plan, &resp.Diagnostics)
@@ -131,8 +130,8 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	plan.identify(ctx, resp.Identity, &resp.Diagnostics)
 }
 
-// Delete deletes the image and those that it replaced. What is gone is a
-// success.
+// Delete deletes the image and those that it replaced. An image that is already gone is not an
+// error.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	images := loadOutdated(ctx, req.Private, &resp.Diagnostics)
 	state, client := tfbase.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)

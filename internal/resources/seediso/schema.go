@@ -14,7 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// Schema describes the resource.
+// Schema defines the resource's schema.
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	attributes := seedconfig.Form{HostName: "If omitted, cloud-init keeps the host name of the disk image."}.Attributes()
 	attributes["node"] = schema.StringAttribute{
@@ -33,7 +33,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 	}
 }
 
-// IdentitySchema describes what identifies the image.
+// IdentitySchema defines the image's identity.
 func (r *Resource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
 	resp.IdentitySchema = identityschema.Schema{Attributes: map[string]identityschema.Attribute{
 		"volume_id": identityschema.StringAttribute{RequiredForImport: true, Description: "The image's volume id, such as seeds:iso/UID-SHA256.iso."},

@@ -43,7 +43,8 @@ func TestPrivateKeyInUserDataIsRefused(t *testing.T) {
 	}
 }
 
-// TestAccSeedISO_warnings has the CLI show a warning for each file of a seed, also a VM's own.
+// TestAccSeedISO_warnings checks that the CLI shows a warning for each file of a seed, including a
+// VM's own seed.
 func TestAccSeedISO_warnings(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)

@@ -9,8 +9,8 @@ import (
 
 func TestMain(m *testing.M) { acctest.Main(m) }
 
-// TestAccSnapshot makes a snapshot of a VM that is made along with it, and tells of it when
-// both are destroyed.
+// TestAccSnapshot creates a VM and its snapshot in one apply, and checks that destroying both warns
+// about the snapshot.
 func TestAccSnapshot(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)

@@ -6,7 +6,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestDescriptionRoundTrip: a description applies and then plans empty, or is refused in the plan.
+// TestDescriptionRoundTrip checks that a description either applies and then plans empty, or is
+// rejected in the plan.
 func TestDescriptionRoundTrip(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")

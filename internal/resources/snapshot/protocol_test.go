@@ -18,7 +18,7 @@ const (
 	path   = "/nodes/pve1/qemu/20000/snapshot"
 )
 
-// newLab has a VM and a container of ours, 20000 and 20001.
+// newLab returns a lab with the managed VM 20000 and container 20001.
 func newLab(t *testing.T, version string) *protocol.Lab {
 	t.Helper()
 
@@ -56,7 +56,7 @@ func apply(t *testing.T, lab *protocol.Lab, r *protocol.Resource, config protoco
 	}
 }
 
-// TestLife makes, describes, imports and deletes snapshots of both kinds of guests.
+// TestLife creates, updates, imports and deletes snapshots of both kinds of guests.
 func TestLife(t *testing.T) {
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
@@ -85,7 +85,7 @@ func TestLife(t *testing.T) {
 	})
 }
 
-// TestMemory keeps that of a VM that runs.
+// TestMemory checks that include_ram saves the memory of a running VM.
 func TestMemory(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")
@@ -102,7 +102,7 @@ func TestMemory(t *testing.T) {
 	}
 }
 
-// TestOthers: a snapshot that somebody else has made is neither taken over nor deleted.
+// TestOthers checks that an unmanaged snapshot is neither adopted nor deleted.
 func TestOthers(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")
@@ -125,7 +125,7 @@ func TestOthers(t *testing.T) {
 	}
 }
 
-// TestLostAnswer makes one snapshot, whose answer is lost.
+// TestLostAnswer checks that create and delete succeed when their responses are lost.
 func TestLostAnswer(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")
@@ -139,7 +139,7 @@ func TestLostAnswer(t *testing.T) {
 	}
 }
 
-// TestRefused: what PVE would refuse is refused in the plan.
+// TestRefused checks that the plan rejects snapshots that PVE would reject.
 func TestRefused(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")
@@ -161,7 +161,8 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-// TestGuestOfSameRun: a guest whose id is configured, and that is yet to be made, can have one.
+// TestGuestOfSameRun checks that a snapshot can be planned for a guest with a fixed VMID that does
+// not exist yet.
 func TestGuestOfSameRun(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")
@@ -175,7 +176,7 @@ func TestGuestOfSameRun(t *testing.T) {
 	}
 }
 
-// TestRefresh forgets a snapshot only where it is shown to be gone.
+// TestRefresh checks that a snapshot is removed from the state only if it is confirmed to be gone.
 func TestRefresh(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")
@@ -207,7 +208,7 @@ func TestRefresh(t *testing.T) {
 	refresh("last", false, "Its guest no longer exists.")
 }
 
-// TestImport takes an identity, and says what is wrong with an id.
+// TestImport checks import by identity, and the errors for invalid IDs.
 func TestImport(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")

@@ -10,8 +10,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// planGuest plans what becomes of a snapshot whose guest changes. Of a guest that is replaced
-// under its id it is taken again by an update, for the reason given at [tfbase.Reapply].
+// planGuest plans a snapshot whose guest changes. If the guest is replaced under the same VMID, an
+// update takes the snapshot again; see [tfbase.Reapply] for the reason.
 func (r *Resource) planGuest(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	diags := &resp.Diagnostics
 	r.AddDeferredWarnings(diags)

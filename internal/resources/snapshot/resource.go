@@ -1,4 +1,4 @@
-// Package snapshot is proxmox_snapshot, a state that a guest can be brought back to.
+// Package snapshot implements proxmox_snapshot, a saved state that a guest can be rolled back to.
 package snapshot
 
 import (
@@ -25,13 +25,13 @@ import (
 
 var _ tfbase.Importable = (*Resource)(nil)
 
-// Resource is proxmox_snapshot.
+// Resource implements proxmox_snapshot.
 type Resource struct{ tfbase.ResourceBase }
 
 // New returns the resource.
 func New() resource.Resource { return &Resource{tfbase.ResourceBase{Name: "snapshot"}} }
 
-// ModifyPlan refuses a snapshot that PVE could not make of a guest that is there.
+// ModifyPlan rejects a snapshot that PVE could not take of an existing guest.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	diags := &resp.Diagnostics
 	if !req.Plan.Raw.IsNull() {
@@ -51,11 +51,11 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	defer cancel()
 	vmid := int(plan.VMID.ValueInt64())
 	if r.IsReplaced(vmid) {
-		return // What there is now says nothing of the new guest.
+		return // The current guest is irrelevant to its replacement.
 	}
 	guest, err := lifecycle.Find(ctx, r.Data.Client, vmid, "")
 	if proxmox.HasOwnership(err, proxmox.Gone) {
-		return // A guest that is made in the same run is there when the snapshot is made.
+		return // The guest may be created in the same run, before the snapshot.
 	}
 	if err != nil {
 		explain.AddAttributeError(diags, path.Root("vmid"), fmt.Sprintf("create a snapshot of guest %d", vmid), err)
@@ -76,7 +76,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 }
 
-// Create makes the snapshot.
+// Create takes the snapshot.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	diags := &resp.Diagnostics
 	plan, client := tfbase.Begin[model](ctx, r.Data, req.Plan, diags)
@@ -109,7 +109,7 @@ func (m *model) create(ctx context.Context, client *proxmox.Client, diags *diag.
 		explain.AddError(diags, action, err, fmt.Sprintf("An existing snapshot is not adopted. Choose another name, delete it, or import it: terraform import ADDRESS %d/%s", vmid, name))
 		return false
 	case err != nil && ctx.Err() != nil:
-		// PVE may still make it: the next apply finds it, or takes it again.
+		// PVE may still create it. The next apply finds it, or takes it again.
 		explain.AddError(diags, action, err)
 		m.UID, m.Created, m.IncludeRAM = types.StringValue(guest.UID), types.StringNull(), types.BoolValue(m.IncludeRAM.ValueBool())
 	case err != nil:
@@ -121,7 +121,7 @@ func (m *model) create(ctx context.Context, client *proxmox.Client, diags *diag.
 	return true
 }
 
-// Read looks whether the snapshot is still there.
+// Read checks that the snapshot still exists.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	diags := &resp.Diagnostics
 	state, client := tfbase.Begin[model](ctx, r.Data, req.State, diags)
@@ -156,7 +156,8 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		diags.AddWarning(label+" is gone", "It was deleted outside Terraform.")
 		resp.State.RemoveResource(ctx)
 	case !state.is(found):
-		diags.AddWarning(label+" was replaced outside Terraform", "Somebody deleted it and created one of the same name, which is left unchanged.")
+		diags.AddWarning(label+" was replaced outside Terraform", "It was deleted, and a new snapshot of the same name was created. The "+
+			"new one is left unchanged.")
 		resp.State.RemoveResource(ctx)
 	default:
 		state.take(guest, found)
@@ -164,17 +165,17 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 }
 
-// is reports whether a snapshot of the model's name is the one that was made.
+// is reports whether a snapshot with the model's name is the one that this resource created.
 func (m *model) is(s proxmox.Snapshot) bool {
 	return m.Created.IsNull() || m.Created.ValueString() == madeAt(s)
 }
 
-// isLost reports whether the guest that the snapshot was of is no more.
+// isLost reports whether the snapshot's guest no longer exists.
 func isLost(err error) bool {
 	return proxmox.HasOwnership(err, proxmox.Gone) || proxmox.HasOwnership(err, proxmox.Stranger)
 }
 
-// Update changes the description, or takes the snapshot again of a guest that was replaced.
+// Update changes the description, or takes the snapshot again if the guest was replaced.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	diags := &resp.Diagnostics
 	plan := tfbase.Get[model](ctx, req.Plan, diags)
@@ -194,7 +195,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	}
 }
 
-// update reports whether the plan belongs in the state.
+// update applies the plan, and reports whether it should be saved to the state.
 func (m *model) update(ctx context.Context, client *proxmox.Client, state model, diags *diag.Diagnostics) bool {
 	redescribed := m.Description.ValueString() != state.Description.ValueString()
 	if !m.Created.IsUnknown() && !redescribed {
@@ -213,7 +214,7 @@ func (m *model) update(ctx context.Context, client *proxmox.Client, state model,
 	return err == nil
 }
 
-// Delete deletes the snapshot. What is gone is a success.
+// Delete deletes the snapshot. One that is already gone is not an error.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	diags := &resp.Diagnostics
 	state, client := tfbase.Begin[model](ctx, r.Data, req.State, diags)
@@ -235,11 +236,11 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	case err != nil:
 		explain.AddError(diags, "delete the snapshot "+name, err)
 	case !same:
-		diags.AddWarning(fmt.Sprintf("The snapshot %q was gone already", name), "Another snapshot has its name, and was not deleted.")
+		diags.AddWarning(fmt.Sprintf("The snapshot %q was already deleted", name), "A different snapshot now has its name, and was not deleted.")
 	}
 }
 
-// ImportState takes a snapshot by its guest's id and its name, such as 20001/before-upgrade.
+// ImportState imports a snapshot by VMID and name, such as 20001/before-upgrade.
 func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	diags := &resp.Diagnostics
 	vmid, name, _ := strings.Cut(req.ID, "/")
@@ -250,7 +251,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 		diags.Append(req.Identity.GetAttribute(ctx, path.Root("name"), &name)...)
 	}
 	if err != nil || name == "" {
-		diags.AddError(fmt.Sprintf("Invalid import id %q for a snapshot", req.ID), "Give the guest's id and the snapshot's name, such as 20001/before-upgrade.")
+		diags.AddError(fmt.Sprintf("Invalid import id %q for a snapshot", req.ID), "Use the guest's VMID and the snapshot's name, such as 20001/before-upgrade.")
 	}
 	client := r.Client(diags)
 	if diags.HasError() {

@@ -28,7 +28,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// model is the state.
+// model is the resource's configuration, plan or state.
 type model struct {
 	VMID        types.Int64    `tfsdk:"vmid"`
 	UID         types.String   `tfsdk:"uid"`
@@ -39,10 +39,10 @@ type model struct {
 	Timeouts    timeouts.Value `tfsdk:"timeouts"`
 }
 
-// longestName is the length of a snapshot's name at most.
+// longestName is the maximum length of a snapshot's name.
 const longestName = 40
 
-// Schema describes the resource.
+// Schema defines the resource's schema.
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Manages a snapshot of one of the provider's VMs or containers.\n\n" +
@@ -84,7 +84,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 	}
 }
 
-// IdentitySchema describes what identifies the snapshot.
+// IdentitySchema defines the snapshot's identity.
 func (r *Resource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
 	resp.IdentitySchema = identityschema.Schema{Attributes: map[string]identityschema.Attribute{
 		"vmid": identityschema.Int64Attribute{RequiredForImport: true, Description: "The guest's id."},
@@ -96,21 +96,21 @@ func (m *model) identify(ctx context.Context, identity *tfsdk.ResourceIdentity, 
 	tfbase.SetIdentity(ctx, identity, map[string]attr.Value{"vmid": m.VMID, "name": m.Name}, diags)
 }
 
-// take fills in what PVE has of the snapshot.
+// take copies the snapshot's values from PVE into the model.
 func (m *model) take(guest proxmox.Guest, s proxmox.Snapshot) {
 	m.UID = types.StringValue(guest.UID)
 	m.Created = types.StringValue(madeAt(s))
-	// PVE cuts what is blank at its end, or adds a newline to it.
+	// PVE trims trailing whitespace, or appends a newline.
 	if found := strings.TrimSpace(s.Description); found != strings.TrimSpace(m.Description.ValueString()) {
 		m.Description = types.StringValue(found)
 	}
-	// Of a VM that was stopped PVE keeps no memory, whatever was asked for.
+	// PVE saves no memory for a stopped VM, even if requested.
 	if m.IncludeRAM.IsNull() || m.IncludeRAM.IsUnknown() {
 		m.IncludeRAM = types.BoolValue(bool(s.Memory))
 	}
 }
 
-// checkDescription refuses the one description that PVE does not store.
+// checkDescription rejects "0", the only description that PVE does not store.
 func checkDescription(ctx context.Context, config tfsdk.Config, diags *diag.Diagnostics) {
 	var description types.String
 	diags.Append(config.GetAttribute(ctx, path.Root("description"), &description)...)
