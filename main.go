@@ -21,7 +21,7 @@ import (
 var version = "dev"
 
 func main() {
-	debug := flag.Bool("debug", false, "serve for a debugger: print how to attach, and wait")
+	debug := flag.Bool("debug", false, "run in debug mode: print how to attach, and wait")
 	showVersion := flag.Bool("version", false, "print the provider's address and version, and exit")
 	planFile := flag.String("remove-stale-marks", "",
 		"copy a state from stdin to stdout without the sensitive marks on *_wo attributes that this `plan.json` lacks (see the upgrading guide)")
@@ -53,7 +53,7 @@ func main() {
 	}
 }
 
-// removeStaleMarks is the one-time step of the upgrading guide.
+// removeStaleMarks implements the one-time step of the upgrading guide.
 func removeStaleMarks(planFile string) error {
 	plan, err := os.ReadFile(planFile) //nolint:gosec // The file that the user named.
 	if err != nil {

@@ -8,9 +8,8 @@ import (
 	tfjson "github.com/hashicorp/terraform-json"
 )
 
-// TestShownAttributesExist holds the attributes that users are shown, at all depths,
-// against the schema. No CLI does: an object with an attribute too many loses it in
-// silence.
+// TestShownAttributesExist checks the nested attributes in all examples against the schema. No CLI
+// does this: it silently drops unknown attributes of an object.
 func TestShownAttributesExist(t *testing.T) {
 	t.Parallel()
 
@@ -25,8 +24,8 @@ func TestShownAttributesExist(t *testing.T) {
 	}
 }
 
-// attributesOf are the attributes that a block may set, nil where it is none of the
-// provider's.
+// attributesOf returns the attributes that a block may set, or nil if the block does not belong to
+// this provider.
 func attributesOf(s *tfjson.ProviderSchema, block *hclsyntax.Block) map[string]*tfjson.SchemaAttribute {
 	switch {
 	case block.Type == "provider":
@@ -39,8 +38,8 @@ func attributesOf(s *tfjson.ProviderSchema, block *hclsyntax.Block) map[string]*
 	return nil
 }
 
-// checkExpressions looks into what attributes are set to, and counts the nested
-// attributes that it saw.
+// checkExpressions checks the values of attributes and returns the number of nested attributes that
+// it saw.
 func checkExpressions(t *testing.T, set hclsyntax.Attributes, known map[string]*tfjson.SchemaAttribute) (seen int) {
 	t.Helper()
 

@@ -35,8 +35,8 @@ func read(t *testing.T) *tfjson.ProviderSchema {
 	return found
 }
 
-// TestPagesAreComplete holds that each page says which privileges it needs, that
-// every capability is on a page, and that each has an example.
+// TestPagesAreComplete checks that each page lists its privileges and has an example, and that
+// every capability appears on a page.
 func TestPagesAreComplete(t *testing.T) {
 	t.Parallel()
 
@@ -69,15 +69,15 @@ func TestPagesAreComplete(t *testing.T) {
 	}
 }
 
-// TestImportsAreShown holds that what can be imported shows how, on the command
-// line, in a block, and by its identity where it has one.
+// TestImportsAreShown checks that each importable resource has import examples for the command
+// line, for an import block, and for its identity if it has one.
 func TestImportsAreShown(t *testing.T) {
 	t.Parallel()
 
 	found := read(t)
 	for _, kind := range provider.ObjectKinds() {
 		if kind.IsAlways() {
-			delete(found.ResourceSchemas, "proxmox_"+kind.Name) // It is always there.
+			delete(found.ResourceSchemas, "proxmox_"+kind.Name) // Singletons are not imported.
 		}
 	}
 	for name := range found.ResourceSchemas {
@@ -86,7 +86,7 @@ func TestImportsAreShown(t *testing.T) {
 			files = append(files, "import-by-identity.tf")
 		}
 		if name == "proxmox_fence_action" || name == "proxmox_sdn_apply" {
-			continue // They are done, and nothing that is there.
+			continue // These represent operations, not existing objects.
 		}
 		for _, file := range files {
 			if _, err := os.Stat(filepath.Join(root, "examples/resources", name, file)); err != nil {
@@ -132,8 +132,8 @@ func TestTemplates(t *testing.T) {
 	}
 }
 
-// TestAccSchemaIsTheCLIs holds the schema against what a CLI prints, in all that
-// the CLI knows.
+// TestAccSchemaIsTheCLIs compares the schema with a CLI's output, for all features that the CLI
+// supports.
 func TestAccSchemaIsTheCLIs(t *testing.T) {
 	t.Parallel()
 
@@ -155,7 +155,7 @@ func TestAccSchemaIsTheCLIs(t *testing.T) {
 	acctest.Must(t, json.Unmarshal(document, &ours))
 	for _, theirs := range printed.Schemas {
 		for part, want := range theirs {
-			// Terraform 1.15 prints why something is deprecated, which terraform-json does not know.
+			// Terraform 1.15 prints deprecation messages, which terraform-json does not support.
 			reasons := cmpopts.IgnoreMapEntries(func(key string, _ any) bool { return key == "deprecation_message" })
 			if diff := cmp.Diff(want, ours[part], reasons); diff != "" {
 				differing := regexp.MustCompile(`(?m)^[-+].*`).FindAllString(diff, 20)

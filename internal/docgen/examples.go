@@ -14,13 +14,13 @@ import (
 	"terraform-provider-proxmox/internal/provider"
 )
 
-// writeExamples writes what follows from the example of each kind of objects around guests:
-// how its first resource is imported, and how all are listed. Names that it has to say stand
-// there as they are, not as references.
+// writeExamples derives import and list examples for each object kind from the first resource in
+// its example. That resource must set its identifying attributes to string literals, not
+// references.
 func writeExamples(examples string) error {
 	for _, kind := range provider.ObjectKinds() {
 		if kind.IsAlways() {
-			continue // There is nothing to import or to list.
+			continue // Singletons are neither imported nor listed.
 		}
 		if err := writeExample(examples, kind); err != nil {
 			return fmt.Errorf("the example of proxmox_%s: %w", kind.Name, err)
@@ -65,8 +65,8 @@ func writeExample(examples string, kind *objects.Kind) error {
 	return nil
 }
 
-// firstResource finds the first resource of a type in a file, and those of its attributes
-// that are plain texts.
+// firstResource returns the address of the first resource of a type in a file, and its attributes
+// that are string literals.
 func firstResource(file, kind string) (address string, values map[string]string, err error) {
 	source, err := os.ReadFile(file)
 	if err != nil {

@@ -13,12 +13,12 @@ import (
 	tfjson "github.com/hashicorp/terraform-json"
 )
 
-// shown is a configuration that users are shown.
+// shown is a configuration that appears in the documentation.
 type shown struct{ file, source string }
 
 var fenced = regexp.MustCompile("(?s)```(?:terraform|hcl)\n(.*?)```")
 
-// configurations are all examples, and what the guides and the README show.
+// configurations returns all examples and the code blocks of the guides and the README.
 func configurations(t *testing.T) []shown {
 	t.Helper()
 
@@ -45,7 +45,7 @@ func configurations(t *testing.T) []shown {
 	return all
 }
 
-// shownBlocks are the outermost blocks of all configurations.
+// shownBlocks returns the top-level blocks of all configurations.
 func shownBlocks(t *testing.T) (blocks hclsyntax.Blocks) {
 	t.Helper()
 
@@ -61,8 +61,8 @@ func shownBlocks(t *testing.T) (blocks hclsyntax.Blocks) {
 	return blocks
 }
 
-// TestShownToNewerCLIs holds actions, list resources and imports by identity that
-// users are shown against the schema: a CLI older than Terraform 1.14 cannot.
+// TestShownToNewerCLIs checks the documented actions, list resources and imports by identity
+// against the schema, which a CLI older than Terraform 1.14 cannot do.
 func TestShownToNewerCLIs(t *testing.T) {
 	t.Parallel()
 
@@ -97,7 +97,7 @@ func checkShown(t *testing.T, found *tfjson.ProviderSchema, block *hclsyntax.Blo
 	}
 }
 
-// checkBlock holds the config of a block against the schema that its label names.
+// checkBlock checks the config of a block against the schema that its label names.
 func checkBlock[S any](t *testing.T, known map[string]S, of func(S) *tfjson.SchemaBlock, block *hclsyntax.Block, needed bool) {
 	t.Helper()
 
@@ -123,8 +123,7 @@ func checkBlock[S any](t *testing.T, known map[string]S, of func(S) *tfjson.Sche
 	checkNames(t, block, required, given)
 }
 
-// checkIdentity holds the identity of an import block against the one of its
-// target.
+// checkIdentity checks the identity in an import block against the identity schema of its target.
 func checkIdentity(t *testing.T, found *tfjson.ProviderSchema, block *hclsyntax.Block) {
 	t.Helper()
 
@@ -149,8 +148,7 @@ func checkIdentity(t *testing.T, found *tfjson.ProviderSchema, block *hclsyntax.
 	checkNames(t, block, required, names)
 }
 
-// checkNames holds the names that are given against those that there are, with
-// whether each has to be given.
+// checkNames checks that all given names are known and all required names are given.
 func checkNames(t *testing.T, block *hclsyntax.Block, required map[string]bool, given []string) {
 	t.Helper()
 

@@ -5,8 +5,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 )
 
-// newFunction converts a provider function's signature. Its page comes from
-// templates/functions.md.tmpl as it is: a function needs no privileges and has no timeout.
+// newFunction converts a provider function's signature. Its page uses templates/functions.md.tmpl
+// unchanged, because a function needs no privileges and has no timeout.
 func newFunction(from *tfprotov6.Function) (*tfjson.FunctionSignature, error) {
 	returns, err := typeOf(from.Return.Type)
 	if err != nil {

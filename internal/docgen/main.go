@@ -1,10 +1,9 @@
-// Command docgen prepares the input of tfplugindocs: the schema as
-// `terraform providers schema -json` prints it, and a template for each page with its
-// subcategory, titled examples, privileges and timeouts. It also writes the import and
-// list examples of cluster objects.
+// Command docgen prepares the input of tfplugindocs: the schema as `terraform providers schema
+// -json` prints it, and a template for each page with its subcategory, titled examples, privileges
+// and timeouts. It also writes the import and list examples of cluster objects.
 //
-// The schema comes from the provider's server itself: a CLI prints only what it
-// knows, and an older one knows no actions and no list resources.
+// The schema comes directly from the provider's server, because a CLI prints only the features that
+// it supports, and older ones support neither actions nor list resources.
 package main
 
 import (
@@ -17,7 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/provider"
 )
 
-// address is the only one that tfplugindocs looks a provider up under.
+// address is the only provider address that tfplugindocs looks up.
 const address = "registry.terraform.io/hashicorp/proxmox"
 
 func main() {
@@ -35,7 +34,7 @@ func main() {
 	}
 }
 
-// run writes schema.json and templates/ into a folder.
+// run writes schema.json and templates/ into a directory.
 func run(ctx context.Context, templates, examples, into string) error {
 	schemas, err := readSchemas(ctx, provider.Serve(ctx, "docs"))
 	if err != nil {

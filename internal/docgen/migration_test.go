@@ -18,8 +18,8 @@ var (
 	ourHeader = regexp.MustCompile("^\\| there \\| here, in `(proxmox_[a-z_]+)` \\|$")
 )
 
-// TestMigrationTablesNameAttributes holds the tables of the guides for those who
-// come from another provider: every word in their right columns is an attribute.
+// TestMigrationTablesNameAttributes checks that every name in the right-hand columns of the
+// migration guides' tables is an attribute.
 func TestMigrationTablesNameAttributes(t *testing.T) {
 	t.Parallel()
 
@@ -55,7 +55,7 @@ func TestMigrationTablesNameAttributes(t *testing.T) {
 	}
 }
 
-// attributesIn are the words in code that name attributes: neither values nor slots.
+// attributesIn returns the attribute names in a cell's code spans, without values and slots.
 func attributesIn(cell string) []string {
 	var found []string
 	for _, span := range codeSpan.FindAllStringSubmatch(cell, -1) {
@@ -68,7 +68,7 @@ func attributesIn(cell string) []string {
 	return found
 }
 
-// words are the names of attributes, at all depths.
+// words returns the names of all attributes, including nested ones.
 func words(attributes map[string]*tfjson.SchemaAttribute) map[string]bool {
 	all := map[string]bool{}
 	for name, each := range attributes {
@@ -83,8 +83,8 @@ func words(attributes map[string]*tfjson.SchemaAttribute) map[string]bool {
 	return all
 }
 
-// theirs are the attributes of the other providers' VMs, containers and provider
-// blocks (bpg 0.111.1, Telmate 3.0.2-rc09), by guide and heading.
+// theirs lists the attributes of the other providers' VMs, containers and provider blocks (bpg
+// 0.111.1, Telmate 3.0.2-rc09), by guide and heading.
 var theirs = map[string]map[string]string{
 	"coming-from-bpg": {
 		"The provider block": "endpoint api_token username password otp auth_ticket csrf_prevention_token insecure min_tls ssh tmp_dir " +
@@ -113,8 +113,8 @@ var theirs = map[string]map[string]string{
 	},
 }
 
-// TestMigrationTablesAreComplete holds that whoever comes from another provider
-// finds each attribute of his.
+// TestMigrationTablesAreComplete checks that the migration guides cover every attribute of the
+// other providers.
 func TestMigrationTablesAreComplete(t *testing.T) {
 	t.Parallel()
 

@@ -10,16 +10,15 @@ import (
 	"terraform-provider-proxmox/internal/provider"
 )
 
-// page is what a page of the documentation says beside its schema.
+// page is the content of a documentation page that does not come from its schema.
 type page struct {
-	// capabilities are those that the page's subject has use for, by name. All but
-	// the first one are needed for parts of it only.
+	// capabilities are the names of the capabilities that the page's subject uses. All but the
+	// first are needed only for some features.
 	capabilities []string
-	// reads are privileges of what only reads, where no capability names them. None
-	// of them is an error: what may not be read is left out.
+	// reads are read privileges that no capability covers. Lacking one is not an error: unreadable
+	// values are omitted.
 	reads []privileges.Need
-	// timeouts says what bounds an operation where that is not what bounds all others
-	// of its kind.
+	// timeouts replaces the default text of the Timeouts section.
 	timeouts string
 }
 
@@ -34,7 +33,7 @@ var (
 
 var fencing = []string{"vm.stop", "vm.start", "vm.link-down", "vm.link-up", "node.stop-guests", "node.shutdown", "replication.lag"}
 
-// pageOf finds what a page says. The capability of an object around guests has the name of
+// pageOf returns the content for a page. The capability of a cluster or node object has the name of
 // its resource.
 func pageOf(name string) (page, bool) {
 	kind := name[strings.Index(name, "/proxmox_")+len("/proxmox_"):]
@@ -44,7 +43,7 @@ func pageOf(name string) (page, bool) {
 			about, known := pages[name]
 			return about, known
 		}
-		kind = provider.ObjectKinds()[i].Name // It lists them.
+		kind = provider.ObjectKinds()[i].Name // The data source lists this kind.
 	}
 	if c, known := privileges.CapabilityOf(kind); known && c.IsObject() {
 		return page{capabilities: []string{kind}}, true
@@ -53,8 +52,8 @@ func pageOf(name string) (page, bool) {
 	return about, known
 }
 
-// pages are the others with privileges, by folder and name. A test holds that none is
-// missing, and that no capability is on no page.
+// pages contains all other pages, by directory and name. A test checks that no page is missing and
+// that every capability appears on one.
 var pages = map[string]page{
 	"resources/proxmox_connection": {
 		capabilities: []string{"cluster.identity", "id-ledger"},
@@ -117,7 +116,7 @@ var pages = map[string]page{
 	"actions/proxmox_vm_power":        {capabilities: []string{"vm.start", "vm.stop"}},
 }
 
-// privileges is the section of that name, from the table of capabilities.
+// privileges renders the Privileges section from the table of capabilities.
 func (p page) privileges() (string, error) {
 	if len(p.capabilities)+len(p.reads) == 0 {
 		return "## Privileges\n\nNone are required.\n", nil

@@ -8,21 +8,21 @@ import (
 	"testing"
 )
 
-// named finds the names of this provider, and the words that say of what kind those
-// after them are. Without such a word they are resources.
+// named matches this provider's type names, and the words that set the kind of the names after
+// them. The default kind is resource.
 var named = regexp.MustCompile("(data source|action|ephemeral|resource)|`(proxmox_[a-z_]+)`")
 
 var folderOf = map[string]string{"data source": "data-sources", "action": "actions", "ephemeral": "ephemeral-resources", "resource": "resources"}
 
-// TestTablesNameAllThereIs checks the tables of resources by task and of other providers:
-// they name all that the provider has, and nothing else.
+// TestTablesNameAllThereIs checks that the tables of resources by task and of other providers name
+// exactly the types that the provider has.
 func TestTablesNameAllThereIs(t *testing.T) {
 	t.Parallel()
 
 	there := map[string]bool{}
 	for folder, names := range pagesOf(read(t)) {
 		for _, name := range names {
-			there[folder+"/"+name] = folder != "list-resources" // Those have the names of resources.
+			there[folder+"/"+name] = folder != "list-resources" // List resources share the names of resources.
 		}
 	}
 	for _, page := range []string{"templates/guides/resources-by-task.md", "templates/guides/what-rivals-have.md"} {
@@ -51,8 +51,8 @@ func TestTablesNameAllThereIs(t *testing.T) {
 	}
 }
 
-// rivals are the names of bpg/proxmox 0.111.1 and Telmate/proxmox 3.0.2-rc09, by the
-// heading of their table, without prefix.
+// rivals lists the type names of bpg/proxmox 0.111.1 and Telmate/proxmox 3.0.2-rc09 without their
+// prefixes, by table heading.
 var rivals = map[string]string{
 	"Resources": "acl acme_account acme_certificate acme_dns_plugin apt_repository apt_standard_repository backup_job ceph_pool certificate cloned_vm " +
 		"cluster_firewall cluster_firewall_security_group cluster_options container dns download_file file firewall_alias firewall_ipset " +
@@ -72,8 +72,8 @@ var rivals = map[string]string{
 		"ha_groups",
 }
 
-// TestRivalsAreComplete holds that the guide has each of them, with what takes its
-// place or why there is nothing.
+// TestRivalsAreComplete checks that the guide lists each of them, with its equivalent or the reason
+// there is none.
 func TestRivalsAreComplete(t *testing.T) {
 	t.Parallel()
 

@@ -14,7 +14,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// readSchemas asks a provider for all that it has, in the form in which a CLI prints it.
+// readSchemas returns all schemas of a provider in the format that a CLI prints.
 func readSchemas(ctx context.Context, server tfprotov6.ProviderServer) (*tfjson.ProviderSchema, error) {
 	all, err := server.GetProviderSchema(ctx, &tfprotov6.GetProviderSchemaRequest{})
 	if err != nil {
@@ -81,7 +81,7 @@ func firstError(diagnostics []*tfprotov6.Diagnostic) error {
 
 func newSchema(from *tfprotov6.Schema) (*tfjson.Schema, error) {
 	if len(from.Block.BlockTypes) > 0 {
-		return nil, errors.New("it has blocks, where this provider has nested attributes only")
+		return nil, errors.New("the schema has blocks, but this provider uses only nested attributes")
 	}
 	attributes, err := newAttributes(from.Block.Attributes)
 	return &tfjson.Schema{Version: uint64(max(from.Version, 0)), Block: &tfjson.SchemaBlock{
@@ -110,7 +110,7 @@ func newAttributes(from []*tfprotov6.SchemaAttribute) (map[string]*tfjson.Schema
 	return attributes, nil
 }
 
-// nesting is how the CLIs call the nesting modes.
+// nesting maps the protocol's nesting modes to the CLI's.
 var nesting = map[tfprotov6.SchemaObjectNestingMode]tfjson.SchemaNestingMode{
 	tfprotov6.SchemaObjectNestingModeSingle: tfjson.SchemaNestingModeSingle, tfprotov6.SchemaObjectNestingModeList: tfjson.SchemaNestingModeList,
 	tfprotov6.SchemaObjectNestingModeSet: tfjson.SchemaNestingModeSet, tfprotov6.SchemaObjectNestingModeMap: tfjson.SchemaNestingModeMap,
@@ -119,7 +119,7 @@ var nesting = map[tfprotov6.SchemaObjectNestingMode]tfjson.SchemaNestingMode{
 func newNested(from *tfprotov6.SchemaObject) (*tfjson.SchemaNestedAttributeType, error) {
 	mode, known := nesting[from.Nesting]
 	if !known {
-		return nil, fmt.Errorf("nesting mode %s is not known", from.Nesting)
+		return nil, fmt.Errorf("unknown nesting mode %s", from.Nesting)
 	}
 	attributes, err := newAttributes(from.Attributes)
 	return &tfjson.SchemaNestedAttributeType{Attributes: attributes, NestingMode: mode}, err
@@ -139,7 +139,7 @@ func newIdentity(from *tfprotov6.ResourceIdentitySchema) (*tfjson.IdentitySchema
 	return found, nil
 }
 
-// typeOf turns a type of the protocol into the same of the CLI, whose JSON is the same.
+// typeOf converts a protocol type to the CLI's type. Both have the same JSON encoding.
 func typeOf(typ tftypes.Type) (found cty.Type, err error) {
 	text, err := json.Marshal(typ)
 	if err == nil {
@@ -155,7 +155,7 @@ func kindOf(kind tfprotov6.StringKind) tfjson.SchemaDescriptionKind {
 	return tfjson.SchemaDescriptionKindPlain
 }
 
-// pagesOf are the names of all pages by their folder, without the provider's prefix.
+// pagesOf returns the type names of all pages, by directory.
 func pagesOf(s *tfjson.ProviderSchema) map[string][]string {
 	return map[string][]string{
 		"resources": slices.Sorted(maps.Keys(s.ResourceSchemas)), "data-sources": slices.Sorted(maps.Keys(s.DataSourceSchemas)),

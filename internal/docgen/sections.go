@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// subcategories group the pages in the registry's navigation, by patterns of their names
-// without "proxmox_". The first that matches counts.
+// subcategories group the pages in the registry's navigation. The patterns match names without
+// "proxmox_", and the first match wins.
 var subcategories = []struct{ name, pattern string }{
 	{"Virtual machines and containers", `vm|container|template|guests|guest_probe|migrate|(vm|container)_power`},
 	{"Storage and images", `storage|volume|image|seed_iso`},
@@ -44,11 +44,12 @@ func splitDescription(description string) (opening, rest string) {
 	return description[:end[0]+1], strings.TrimSpace(description[end[0]+1:])
 }
 
-// exampleTitle starts a titled part of an example file. The file stays one valid configuration.
+// exampleTitle matches the comment that starts a titled part of an example file. The file remains
+// one valid configuration.
 var exampleTitle = regexp.MustCompile(`(?m)^# Example: (.*)\n`)
 
-// examplesIn renders the examples in a directory, without those of imports. The file that
-// tfplugindocs knows, such as resource.tf, comes first.
+// examplesIn renders the examples in a directory, except import examples. The file that
+// tfplugindocs expects, such as resource.tf, comes first.
 func examplesIn(dir, first string) (string, error) {
 	files, err := filepath.Glob(filepath.Join(dir, "*.tf"))
 	if err != nil {
@@ -76,5 +77,5 @@ func examplesIn(dir, first string) (string, error) {
 	return strings.TrimSpace(page.String()), nil
 }
 
-// verbatim is a text as a template's action: examples contain braces such as {{guestname}}.
+// verbatim quotes text as a template action, because examples contain braces such as {{guestname}}.
 func verbatim(text string) string { return "{{ " + strconv.Quote(text) + " }}" }

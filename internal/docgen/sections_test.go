@@ -28,7 +28,8 @@ func TestSplitDescription(t *testing.T) {
 	}
 }
 
-// TestExamplesHaveTitles: each example starts with "# Example: …", except the one-liners of list resources.
+// TestExamplesHaveTitles checks that each example starts with "# Example: …", except the one-liners
+// of list resources.
 func TestExamplesHaveTitles(t *testing.T) {
 	t.Parallel()
 

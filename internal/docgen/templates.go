@@ -14,7 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// Placeholders in a page's template for what is generated.
+// Placeholders for the generated sections in a page's template.
 const (
 	subcategoryHere = "<!-- subcategory -->"
 	summaryHere     = "<!-- summary -->"
@@ -25,14 +25,14 @@ const (
 	timeoutsHere    = "<!-- timeouts -->\n"
 )
 
-// exampleFiles are the names of the first example by the folder of a page.
+// exampleFiles maps a page's directory to the file name of its first example.
 var exampleFiles = map[string]string{
 	"resources": "resource.tf", "data-sources": "data-source.tf", "actions": "action.tf", "list-resources": "list-resource.tfquery.hcl",
 	"ephemeral-resources": "ephemeral-resource.tf",
 }
 
-// writeTemplates copies the templates, and completes the one of each page: its
-// own, or a copy of the one for all of its kind.
+// writeTemplates copies the templates and fills in the template of each page, which is either its
+// own or a copy of the generic one for its kind.
 func writeTemplates(from, examples, to string, schemas *tfjson.ProviderSchema) error {
 	if err := os.CopyFS(to, os.DirFS(from)); err != nil {
 		return err
@@ -60,7 +60,7 @@ func descriptionOf(s *tfjson.ProviderSchema, folder, name string) string {
 	}[folder][name].Block.Description
 }
 
-// sectionsOf returns what is generated for a page, by placeholder.
+// sectionsOf returns a page's generated sections by placeholder.
 func sectionsOf(folder, name, description, examples string) (map[string]string, error) {
 	about, known := pageOf(folder + "/" + name)
 	if !known {
@@ -106,7 +106,7 @@ func writePage(to, folder, name string, sections map[string]string) error {
 	return os.WriteFile(file, []byte(complete), 0o600)
 }
 
-// limits is the section on timeouts of a page in that folder.
+// limits renders the Timeouts section of a page in the given directory.
 func (p page) limits(folder string) string {
 	const head = "## Timeouts\n\n"
 	switch {
@@ -121,11 +121,11 @@ func (p page) limits(folder string) string {
 	}
 }
 
-// defaults are the timeouts of resources.
+// defaults describes the default timeouts of resources.
 func defaults() string {
 	t := tfbase.DefaultTimeouts()
 	return fmt.Sprintf("`%s` for `create`, `%s` for `read`, `%s` for `update` and `%s` for `delete`", short(t.Create), short(t.Read), short(t.Update), short(t.Delete))
 }
 
-// short is a duration without its zeros: 30m.
+// short formats a duration without trailing zero seconds: 30m.
 func short(d fmt.Stringer) string { return strings.TrimSuffix(d.String(), "0s") }

@@ -13,10 +13,10 @@ import (
 	"terraform-provider-proxmox/internal/acctest/cli"
 )
 
-// name is that of the VM, and of the stranger beside it.
+// name is the name of both the managed VM and the unmanaged one.
 const name = "lifecycle-test"
 
-// vm is one that is never started, so that it makes no noise on the network.
+// vm is the test configuration. The VM is never started, so it causes no network traffic.
 const vm = block + `
 resource "proxmox_vm" "it" {
   name     = "` + name + `"
@@ -27,21 +27,21 @@ resource "proxmox_vm" "it" {
 }
 `
 
-// lifecycle is a VM of the provider's, and a stranger with the same name.
+// lifecycle tests a managed VM next to an unmanaged VM with the same name.
 type lifecycle struct {
 	n        *node
 	w        *cli.Workspace
 	stranger int
-	// before is the stranger's configuration.
+	// before is the unmanaged VM's initial configuration.
 	before map[string]string
-	// reserved are the ids that were given out before.
+	// reserved lists the VMID reservations that existed before the run.
 	reserved []string
 	vmid     int
-	// began is set once something may have been made.
+	// began is set once something may have been created.
 	began bool
 }
 
-// changing are the steps that create, change and destroy.
+// changing returns the steps that create, change and destroy.
 func changing(n *node, w *cli.Workspace) []step {
 	l := &lifecycle{n: n, w: w, stranger: n.first + (n.last-n.first)/2}
 	return []step{
@@ -57,15 +57,14 @@ func changing(n *node, w *cli.Workspace) []step {
 	}
 }
 
-// demandFree refuses to begin where a guest has an id of the range: what is found
-// there at the end is destroyed.
+// demandFree fails if the range contains a guest, because cleanup destroys guests in the range.
 func (l *lifecycle) demandFree(ctx context.Context) (string, error) {
 	held, err := l.n.inRange(ctx)
 	if err != nil {
 		return "", err
 	}
 	if len(held) > 0 {
-		return "", fmt.Errorf("guest %d on %s is in PROXMOX_VMID_RANGE: name a range without guests", held[0].VMID, held[0].Node)
+		return "", fmt.Errorf("guest %d on %s is in PROXMOX_VMID_RANGE: choose a range without guests", held[0].VMID, held[0].Node)
 	}
 	l.reserved, err = l.n.reserved(ctx)
 	return "", err
@@ -147,9 +146,9 @@ func (l *lifecycle) drift(ctx context.Context) (string, error) {
 		return "", err
 	}
 	if !changes {
-		return "", errors.New("the plan missed that the cores were changed by hand")
+		return "", errors.New("the plan did not detect the manual change of cores")
 	}
-	return "3 cores by hand, 2 again", l.apply(ctx, 2)
+	return "manually set to 3 cores, restored to 2", l.apply(ctx, 2)
 }
 
 func (l *lifecycle) destroy(ctx context.Context) (string, error) {
@@ -172,14 +171,14 @@ func (l *lifecycle) untouched(ctx context.Context) (string, error) {
 		return "", err
 	}
 	if !maps.Equal(l.before, after) {
-		return "", fmt.Errorf("VM %d was %v and is %v", l.stranger, l.before, after)
+		return "", fmt.Errorf("VM %d changed from %v to %v", l.stranger, l.before, after)
 	}
 	return fmt.Sprintf("VM %d is unchanged", l.stranger), nil
 }
 
-// cleanUp destroys what this run has made, whatever else failed: the range was free,
-// and both have the name. The cluster's list lacks the name of a new guest for ten
-// seconds; its configuration has it.
+// cleanUp destroys what this run created, even after a failure: the range was empty, and both VMs
+// have the test name. It reads the name from the configuration, because the cluster's list lacks a
+// new guest's name for ten seconds.
 func (l *lifecycle) cleanUp(ctx context.Context) (string, error) {
 	if !l.began {
 		return "", errPointless
@@ -202,8 +201,7 @@ func (l *lifecycle) cleanUp(ctx context.Context) (string, error) {
 	return fmt.Sprintf("%d destroyed", len(held)), errors.Join(failed, l.forget(ctx))
 }
 
-// forget gives back the ids of this run, unless they have taken the place of those that
-// were given out before.
+// forget deletes the VMID reservations of this run, unless they have replaced earlier ones.
 func (l *lifecycle) forget(ctx context.Context) error {
 	reserved, err := l.n.reserved(ctx)
 	if err != nil {

@@ -21,7 +21,7 @@ const (
 	speed = 20
 )
 
-// demo is one run: the lab, an operator's hand in it, and the CLI.
+// demo is one run of the demo: the lab, a client for manual changes, and the CLI.
 type demo struct {
 	out       io.Writer
 	lab       *pvelab.Lab
@@ -29,8 +29,8 @@ type demo struct {
 	workspace *cli.Workspace
 }
 
-// runDemo shows the provider at work on the lab: an apply, an empty second plan, a change
-// by hand that the plan finds, and a destroy.
+// runDemo demonstrates the provider on the lab: an apply, an empty second plan, a manual change
+// that the plan detects, and a destroy.
 func runDemo(ctx context.Context, options cli.Options, out io.Writer) error {
 	if err := cli.Forget("PROXMOX_"); err != nil {
 		return err
@@ -92,7 +92,7 @@ func (d *demo) prepare(options cli.Options) error {
 }
 
 func (d *demo) apply(ctx context.Context) error {
-	d.say("Applying %s: three VMs cloned from a template, grown, configured, started.", example)
+	d.say("Applying %s: cloning three VMs from a template, then resizing, configuring and starting them.", example)
 	_, err := d.workspace.Apply(ctx)
 
 	return err
@@ -116,7 +116,7 @@ func (d *demo) changeByHand(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.say("Changing demo-small (VM %d) by hand through the API: another description and an extra tag.", vmid)
+	d.say("Changing demo-small (VM %d) manually through the API: a different description and an extra tag.", vmid)
 
 	config, err := d.hand.Config(ctx, vmid)
 	if err != nil {
@@ -133,14 +133,14 @@ func (d *demo) changeByHand(ctx context.Context) error {
 		return err
 	}
 	if !changed {
-		return fmt.Errorf("the plan missed the change by hand")
+		return fmt.Errorf("the plan did not detect the manual change")
 	}
 
 	return nil
 }
 
 func (d *demo) repair(ctx context.Context) error {
-	d.say("Applying once more puts it back, in place.")
+	d.say("Applying again reverts the change in place.")
 	_, err := d.workspace.Apply(ctx)
 
 	return err
@@ -157,7 +157,7 @@ func (d *demo) destroy(ctx context.Context) error {
 	}
 	for _, guest := range guests {
 		if strings.HasPrefix(guest.Name, "demo-") {
-			return fmt.Errorf("%s is still there", guest.Name)
+			return fmt.Errorf("%s still exists", guest.Name)
 		}
 	}
 
@@ -179,11 +179,11 @@ func (d *demo) vmid(ctx context.Context, name string) (int, error) {
 }
 
 func (d *demo) summary(took time.Duration) {
-	d.say("That was, in %s:", took.Round(time.Second))
+	d.say("Completed in %s:", took.Round(time.Second))
 	for i, line := range []string{
-		"three VMs cloned, grown, configured and started, with their addresses as outputs;",
+		"three VMs cloned, resized, configured and started, with their addresses as outputs;",
 		"a second plan, which was empty;",
-		"a change by hand, which the next plan showed and the next apply put back in place;",
+		"a manual change, which the next plan showed and the next apply reverted in place;",
 		"a destroy, which left nothing behind and the templates untouched.",
 	} {
 		_, _ = fmt.Fprintln(d.out, "  "+strconv.Itoa(i+1)+". "+line)

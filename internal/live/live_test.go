@@ -48,7 +48,7 @@ func TestConnect_names(t *testing.T) {
 	}
 }
 
-// TestTable_failed leaves out what follows a failure, and cleans up all the same.
+// TestTable_failed checks that steps after a failure are skipped and cleanup still runs.
 func TestTable_failed(t *testing.T) {
 	t.Parallel()
 	done := func(context.Context) (string, error) { return "done", nil }
@@ -79,7 +79,7 @@ func TestAccLive(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	n := nodeOf(target)
-	if target.Lab != nil { // On a real node others may do so at any time.
+	if target.Lab != nil { // On a real node, others may create guests at any time.
 		target.Proxy.Break(proxy.Fault{Then: func() {
 			if err := target.Hand.CreateVM(t.Context(), n.name, target.Last+1, byhand.Params{"name": "passer-by"}); err != nil {
 				t.Error(err)
@@ -102,7 +102,7 @@ func TestAccLive(t *testing.T) {
 	}
 }
 
-// TestAccLive_occupied begins nothing where a guest is in the range.
+// TestAccLive_occupied checks that nothing is created if the range contains a guest.
 func TestAccLive_occupied(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)

@@ -1,8 +1,8 @@
-// Command live tries the provider on the Proxmox VE that PROXMOX_ENDPOINT and its
-// companions name, and ends with a table of what it found. It only reads, unless it
-// is started with -lifecycle: then it also creates, changes and destroys a VM, next
-// to one of the same name that is not the provider's. With -demo it shows the
-// provider at work on the lab instead. It runs from the repository's root, after `make build`.
+// Command live tests the provider against the Proxmox VE set in PROXMOX_ENDPOINT and related
+// variables, and prints a table of results. By default it only reads. With -lifecycle it also
+// creates, changes and destroys a VM next to an unmanaged VM of the same name. With -demo it
+// demonstrates the provider on the lab instead. Run it from the repository's root after `make
+// build`.
 package main
 
 import (
@@ -19,12 +19,12 @@ import (
 	"terraform-provider-proxmox/internal/acctest/cli"
 )
 
-// source is the provider's address as configurations write it.
+// source is the provider's source address as written in configurations.
 const source = "holdfast/proxmox"
 
 func main() {
-	lifecycle := flag.Bool("lifecycle", false, "create, change and destroy a VM, too")
-	demo := flag.Bool("demo", false, "apply an example on the lab, and touch no real node")
+	lifecycle := flag.Bool("lifecycle", false, "also create, change and destroy a VM")
+	demo := flag.Bool("demo", false, "apply an example on the simulator instead of a real node")
 	flag.Parse()
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -36,7 +36,7 @@ func main() {
 	}
 }
 
-// errFailed says that a row of the table is not as it should be.
+// errFailed reports that at least one step failed.
 var errFailed = errors.New("some checks failed: see the table")
 
 func run(ctx context.Context, demo, lifecycle bool) error {
@@ -61,7 +61,7 @@ func run(ctx context.Context, demo, lifecycle bool) error {
 	return try(ctx, node, workspace, os.Stdout, lifecycle)
 }
 
-// try does all steps and prints the table.
+// try runs all steps and prints the table.
 func try(ctx context.Context, n *node, w *cli.Workspace, out io.Writer, lifecycle bool) error {
 	for name, value := range n.env() {
 		w.Setenv(name, value)

@@ -12,19 +12,19 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 )
 
-// node is the Proxmox VE that is tried.
+// node is the Proxmox VE node under test.
 type node struct {
 	endpoint, tokenID, tokenSecret, caFile string
 	name                                   string
-	// pool is where a token has its rights that has none elsewhere; it may be "".
+	// pool is the pool for a token whose privileges are limited to one. It may be "".
 	pool        string
 	template    int
 	first, last int
-	// hand makes bare API calls with the same token.
+	// hand makes direct API calls with the same token.
 	hand *byhand.Hand
 }
 
-// connect reads the environment and names all that is missing at once.
+// connect reads the environment and reports all missing variables at once.
 func connect(getenv func(string) string) (*node, error) {
 	var missing []string
 	required := func(name string) string {
@@ -63,7 +63,7 @@ func connect(getenv func(string) string) (*node, error) {
 	return n, err
 }
 
-// env is what the provider is told.
+// env returns the provider's environment variables.
 func (n *node) env() map[string]string {
 	return map[string]string{
 		"PROXMOX_ENDPOINT": n.endpoint, "PROXMOX_TOKEN_ID": n.tokenID, "PROXMOX_TOKEN_SECRET": n.tokenSecret,
@@ -72,7 +72,7 @@ func (n *node) env() map[string]string {
 	}
 }
 
-// inRange lists the guests whose ids are in the range.
+// inRange lists the guests whose VMIDs are in the range.
 func (n *node) inRange(ctx context.Context) ([]byhand.Guest, error) {
 	guests, err := n.hand.Guests(ctx)
 	if err != nil {
@@ -87,8 +87,7 @@ func (n *node) inRange(ctx context.Context) ([]byhand.Guest, error) {
 	return found, nil
 }
 
-// reserved lists the pools within the pool: in them the provider keeps which ids were
-// given out.
+// reserved lists the nested pools in which the provider records VMID reservations.
 func (n *node) reserved(ctx context.Context) ([]string, error) {
 	var pools []struct {
 		ID string `json:"poolid"`

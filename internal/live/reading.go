@@ -11,7 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/cli"
 )
 
-// block is the provider's: all of it is in the environment.
+// block requires the provider, which is configured entirely from the environment.
 const block = `
 terraform {
   required_providers {
@@ -20,8 +20,8 @@ terraform {
 }
 `
 
-// declared asks for all that can be read, and for what a VM takes. Applying it
-// changes nothing on the node: a proxmox_connection without a pool only looks.
+// declared reads the data sources and checks the prerequisites of a VM. Applying it changes nothing
+// on the node, because a proxmox_connection without a pool only reads.
 const declared = block + `
 data "proxmox_nodes" "all" {}
 data "proxmox_node" "here" { name = "%[1]s" }
@@ -42,12 +42,12 @@ output "ready"      { value = proxmox_connection.here.ready }
 output "conditions" { value = proxmox_connection.here.conditions }
 `
 
-// reading are the steps that change nothing.
+// reading returns the read-only steps.
 func reading(n *node, w *cli.Workspace) []step {
 	var before []int
 	outputs := map[string]any{}
 	return []step{
-		{name: "sign-in", do: func(ctx context.Context) (string, error) {
+		{name: "login", do: func(ctx context.Context) (string, error) {
 			var version struct {
 				Version string `json:"version"`
 			}
@@ -76,7 +76,7 @@ func reading(n *node, w *cli.Workspace) []step {
 			if outputs["ready"] != true {
 				return "", fmt.Errorf("the token or the cluster is not ready: %s", problems(outputs["conditions"]))
 			}
-			return fmt.Sprintf("all there, cluster %v", outputs["cluster"]), nil
+			return fmt.Sprintf("all met, cluster %v", outputs["cluster"]), nil
 		}},
 		{name: "nothing was changed", do: func(ctx context.Context) (string, error) {
 			held, err := n.inRange(ctx)
@@ -84,14 +84,14 @@ func reading(n *node, w *cli.Workspace) []step {
 				return "", err
 			}
 			if after := ids(held); !slices.Equal(before, after) {
-				return "", fmt.Errorf("the guests in the range changed to %v from %v: does something else use the range?", after, before)
+				return "", fmt.Errorf("the guests in the range changed to %v from %v: is something else using the range?", after, before)
 			}
 			return fmt.Sprintf("the same %d guests in the range", len(held)), nil
 		}},
 	}
 }
 
-// problems prints the conditions that do not hold.
+// problems formats the conditions that are not met.
 func problems(conditions any) string {
 	var texts []string
 	list, _ := conditions.([]any)
@@ -103,7 +103,8 @@ func problems(conditions any) string {
 	return strings.Join(texts, "; ")
 }
 
-// ids are what is compared: a new guest has no name until pvestatd has told of it.
+// ids returns the sorted VMIDs for comparison. Names are not compared, because a new guest has none
+// until pvestatd reports it.
 func ids(guests []byhand.Guest) []int {
 	var found []int
 	for _, guest := range guests {

@@ -10,15 +10,15 @@ import (
 	"time"
 )
 
-// step is one row: it returns what it found.
+// step is one check and one row of the table. Its do function returns the row's detail.
 type step struct {
 	name string
 	do   func(context.Context) (string, error)
-	// always has it done also after an earlier one has failed.
+	// always runs the step even after an earlier one has failed.
 	always bool
 }
 
-// run does it; what cleans up does so also after a Ctrl-C.
+// run runs the step. A cleanup step also runs after Ctrl-C.
 func (s step) run(ctx context.Context) (string, error) {
 	if s.always {
 		ctx = context.WithoutCancel(ctx)
@@ -36,7 +36,7 @@ type table struct {
 	failed bool
 }
 
-// run does the steps in turn. After one that fails only those are done that clean up.
+// run runs the steps in order. After a failure only cleanup steps run.
 func (t *table) run(ctx context.Context, steps []step) {
 	for _, s := range steps {
 		if t.failed && !s.always {
@@ -74,7 +74,7 @@ func (t *table) print() {
 	_ = w.Flush()
 }
 
-// firstLines keeps an error to one row: what a CLI prints is long.
+// firstLines shortens an error to one row, because CLI output is long.
 func firstLines(text string) string {
 	var kept []string
 	for line := range strings.Lines(text) {

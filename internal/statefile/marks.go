@@ -1,5 +1,5 @@
-// Package statefile edits Terraform state files, for upgrades that the plugin protocol
-// gives a provider no way to make.
+// Package statefile edits Terraform state files for upgrades that a provider cannot make through
+// the plugin protocol.
 package statefile
 
 import (
@@ -15,7 +15,7 @@ import (
 // stateVersion is the format that Terraform and OpenTofu write.
 const stateVersion = "4"
 
-// object is a JSON object whose other members are written back as they were read.
+// object is a JSON object whose unmodified members are written back unchanged.
 type object map[string]json.RawMessage
 
 // instance identifies a resource instance in both a state and a plan.
@@ -26,12 +26,12 @@ type step struct {
 	Value json.RawMessage `json:"value"`
 }
 
-// RemoveStaleMarks returns the state without the sensitive marks on write-only attributes
-// (*_wo) that the plan, from `terraform show -json`, does not have, and how many it removed.
-// Marks that come from the configuration, such as a sensitive variable's, stay.
+// RemoveStaleMarks removes the sensitive marks on write-only attributes (*_wo) that the plan, from
+// `terraform show -json`, does not have. It returns the updated state and the number of marks
+// removed. Marks that come from the configuration, such as a sensitive variable's, are kept.
 //
-// The CLI plans an update when the marks in the state differ from those that schema and
-// configuration give, and it never shows marks to a provider.
+// The CLI plans an update when the marks in the state differ from those implied by the schema and
+// configuration, and it never shows marks to a provider.
 func RemoveStaleMarks(state, plan []byte) (updated []byte, removed int, err error) {
 	planned, err := plannedMarks(plan)
 	if err != nil {
@@ -152,7 +152,7 @@ func (s step) into(value json.RawMessage) json.RawMessage {
 	return nil
 }
 
-// text is the content of a JSON string, and any other value as it is written.
+// text returns the content of a JSON string, or any other value as written.
 func text(value json.RawMessage) string {
 	var content string
 	if json.Unmarshal(value, &content) == nil {

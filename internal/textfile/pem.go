@@ -12,12 +12,12 @@ import (
 var (
 	privateKeyStart = regexp.MustCompile(`BEGIN [A-Z0-9 ]*PRIVATE KEY|PuTTY-User-Key-File-\d|b3BlbnNzaC1rZXktdjE`)
 	pemBlock        = regexp.MustCompile(`-----BEGIN ([A-Z0-9 ]+)-----((?:[^-]|-[^-])*)-----END [A-Z0-9 ]+-----`)
-	// lineBreaks are also the escapes that stand for them in a one-line variable.
+	// lineBreaks removes the escaped line breaks of a one-line variable.
 	lineBreaks = strings.NewReplacer(`\r`, "", `\n`, "")
 )
 
-// HasPrivateKey reports whether content contains a private key in the format of PEM,
-// OpenSSH, PuTTY or PGP, or is such a file in base64.
+// HasPrivateKey reports whether content contains a private key in PEM, OpenSSH, PuTTY or PGP
+// format, or is such a file encoded in base64.
 func HasPrivateKey(content string) bool {
 	if privateKeyStart.MatchString(Decode(content)) {
 		return true
@@ -26,8 +26,9 @@ func HasPrivateKey(content string) bool {
 	return err == nil && privateKeyStart.MatchString(Decode(string(decoded)))
 }
 
-// blocks finds the PEM blocks of a text. Unlike [pem.Decode] it takes them indented, or with
-// their line breaks lost or escaped. A block whose body is not base64 has no bytes.
+// blocks returns the PEM blocks in content. Unlike [pem.Decode], it accepts blocks that are
+// indented or whose line breaks were removed or escaped. A block whose body is not base64 has no
+// bytes.
 func blocks(content string) []pem.Block {
 	var found []pem.Block
 	for _, match := range pemBlock.FindAllStringSubmatch(Decode(content), -1) {
@@ -40,8 +41,8 @@ func blocks(content string) []pem.Block {
 	return found
 }
 
-// Certificates returns the certificates of a PEM or DER file in canonical PEM, without
-// whatever else is in it. The error completes a sentence whose subject is the file.
+// Certificates returns the certificates of a PEM or DER file in canonical PEM and drops everything
+// else. The error completes a sentence whose subject is the file.
 func Certificates(content string) (string, error) {
 	var chain strings.Builder
 	damaged := false
@@ -61,18 +62,18 @@ func Certificates(content string) (string, error) {
 	case HasPrivateKey(content):
 		return "", errors.New("is a private key, not a certificate")
 	case damaged || strings.Contains(content, "BEGIN CERTIFICATE-"):
-		return "", errors.New("holds a certificate that is cut off or damaged; copy it again, from its BEGIN line to its END line")
+		return "", errors.New("contains a certificate that is cut off or damaged; copy it again, from its BEGIN line to its END line")
 	case strings.Contains(content, "CERTIFICATE REQUEST"):
 		return "", errors.New("is a certificate signing request, not the certificate that was issued for it")
 	}
 	if _, err := x509.ParseCertificate([]byte(content)); err == nil {
 		return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte(content)})), nil
 	}
-	return "", errors.New("holds no certificate in PEM form")
+	return "", errors.New("contains no certificate in PEM form")
 }
 
-// PrivateKey returns the private key of a PEM file in canonical PEM, without whatever else is
-// in it. The error completes a sentence whose subject is the file.
+// PrivateKey returns the private key of a PEM file in canonical PEM and drops everything else. The
+// error completes a sentence whose subject is the file.
 func PrivateKey(content string) (string, error) {
 	for _, block := range blocks(content) {
 		switch {
@@ -86,7 +87,7 @@ func PrivateKey(content string) (string, error) {
 		}
 	}
 	if HasPrivateKey(content) {
-		return "", errors.New("holds a private key that is cut off, damaged or not in PEM form")
+		return "", errors.New("contains a private key that is cut off, damaged or not in PEM form")
 	}
-	return "", errors.New("holds no private key in PEM form")
+	return "", errors.New("contains no private key in PEM form")
 }

@@ -1,6 +1,6 @@
-// Package textfile reads secrets, certificates and keys in the forms in which people save
-// and paste them: with a byte order mark, in UTF-16, in quotes, or with the prefix that a
-// tool printed. Its errors never repeat their input.
+// Package textfile reads secrets, certificates and keys as people save and paste them: with a byte
+// order mark, in UTF-16, in quotes, or with a prefix that a tool printed. Its errors never echo
+// their input.
 package textfile
 
 import (
@@ -30,7 +30,8 @@ func Decode(content string) string {
 // IsUTF16 reports whether content is text in UTF-16, as Windows PowerShell writes it.
 func IsUTF16(content string) bool { return utf16Order(content) != nil }
 
-// utf16Order tells UTF-16 by its byte order mark, or by two ASCII characters at the start.
+// utf16Order detects UTF-16 by its byte order mark or by two leading ASCII characters, and returns
+// nil for other encodings.
 func utf16Order(content string) binary.ByteOrder {
 	switch {
 	case strings.HasPrefix(content, "\xff\xfe"):
@@ -64,27 +65,27 @@ func Unquote(text string) string {
 	return text
 }
 
-// Value reads a value in which surrounding whitespace and quotes mean nothing, such as an
-// API token's secret.
+// Value reads a value whose surrounding whitespace and quotes are insignificant, such as an API
+// token's secret.
 func Value(content string) string { return trim(Unquote(trim(Decode(content)))) }
 
-// trim also removes the zero-width spaces that come along from web pages, and the Ctrl-Z
-// with which DOS tools end a file.
+// trim removes surrounding whitespace, including zero-width spaces copied from web pages and the
+// Ctrl-Z with which DOS tools end a file.
 func trim(text string) string {
 	return strings.Trim(text, " \t\r\n\v\f\u00a0\u200b\x1a"+BOM)
 }
 
-// Password reads a password file: all of it but the line ending.
+// Password reads a password file, removing only the line ending.
 func Password(content string) string { return strings.TrimRight(Decode(content), "\r\n") }
 
 var tokenPrefix = regexp.MustCompile(`(?i)^(Authorization:\s*)?PVEAPIToken[= ]`)
 
-// Token reads an API token or its id, also as the HTTP header that carries it.
+// Token reads an API token or its ID, also in the form of an HTTP Authorization header.
 func Token(content string) string { return Value(tokenPrefix.ReplaceAllString(Value(content), "")) }
 
 var fingerprintPrefix = regexp.MustCompile(`(?i)^(sha-?256[ _]?)?(fingerprint)?(\s*\(sha-?256\))?\s*[=:]\s*`)
 
-// Fingerprint reads a SHA-256 fingerprint, also as openssl prints it.
+// Fingerprint reads a SHA-256 fingerprint, also in the form that openssl prints.
 func Fingerprint(content string) string {
 	return Value(fingerprintPrefix.ReplaceAllString(Value(content), ""))
 }

@@ -23,7 +23,7 @@ func inUTF16(order binary.AppendByteOrder, text string) string {
 	return string(raw)
 }
 
-// encodings are the ways in which editors and shells save a text.
+// encodings returns the text in each encoding that editors and shells save it in.
 func encodings(text string) map[string]string {
 	windows := strings.ReplaceAll(text, "\n", "\r\n") + "\r\n"
 	return map[string]string{
@@ -49,7 +49,7 @@ func TestValuesAsSavedAndPasted(t *testing.T) {
 		for _, form := range test.forms {
 			for encoding, content := range encodings(form) {
 				if form[0] > '~' && strings.Contains(encoding, "without BOM") {
-					continue // Only ASCII tells that.
+					continue // Without a byte order mark, UTF-16 is detected only by ASCII characters.
 				}
 				if got := test.read(content); got != test.want {
 					t.Errorf("%q in %s is read as %q", form, encoding, got)

@@ -52,8 +52,8 @@ func TestTemplateThatBootsFromVirtIO(t *testing.T) {
 	read(t, newLab(t, "full"), protocol.Object{"vmid": 9001}).Want(t, protocol.Object{"boot_disk": "virtio0", "shared": false})
 }
 
-// TestTemplateWithFewRights holds that the rights which making VMs takes are
-// enough to look the template up.
+// TestTemplateWithFewRights checks that the privileges needed to create VMs are enough to find the
+// template.
 func TestTemplateWithFewRights(t *testing.T) {
 	t.Parallel()
 
@@ -97,7 +97,7 @@ func TestTemplateRefused(t *testing.T) {
 	}
 }
 
-// TestTemplateByTags finds templates by what they are tagged with, and the newest of them.
+// TestTemplateByTags finds templates by their tags, and the newest of several.
 func TestTemplateByTags(t *testing.T) {
 	t.Parallel()
 
@@ -114,8 +114,8 @@ func TestTemplateByTags(t *testing.T) {
 	read(t, lab, protocol.Object{"name": "debian-13", "most_recent": true}).Want(t, protocol.Object{"vmid": float64(9000)})
 }
 
-// TestTemplateUnseen holds that what the token may not see is not said to be
-// absent.
+// TestTemplateUnseen checks that a template which the token may not see is not reported as
+// nonexistent.
 func TestTemplateUnseen(t *testing.T) {
 	t.Parallel()
 

@@ -53,12 +53,12 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 					"volume_id": computed.String("The volume's id, such as `local-lvm:base-9000-disk-0`."),
 					"storage":   computed.String("The storage that it is on."),
-					"size_gib":  computed.Float64("Its size in GiB. Null when the template's configuration does not say."),
+					"size_gib":  computed.Float64("Its size in GiB. Null when the template's configuration does not include it."),
 				}},
 			},
 			"network": schema.MapNestedAttribute{
 				Computed:            true,
-				MarkdownDescription: "The template's network interfaces by slot. A clone has them too, with addresses of its own.",
+				MarkdownDescription: "The template's network interfaces by slot. A clone gets the same interfaces with new MAC addresses.",
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 					"model":  computed.String("The model, such as `virtio`."),
 					"bridge": computed.String("The bridge that it is attached to. Null when it is attached to none."),

@@ -10,7 +10,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// ACLEntries are those of the access control that the provider may see. They are shared: not to be changed.
+// ACLEntries returns the ACL entries that the provider may see. The result is shared and must not
+// be modified.
 func ACLEntries(ctx context.Context, client *proxmox.Client) ([]proxmox.Object, error) {
 	listing, err := client.View.Listing(ctx, ACLPath, nil, nil)
 	if err != nil {
@@ -27,7 +28,7 @@ func ACLEntries(ctx context.Context, client *proxmox.Client) ([]proxmox.Object, 
 	}), nil
 }
 
-// WarnOfACLEntries tells which lines of the access control go with an object.
+// WarnOfACLEntries warns about the ACL entries that are deleted with an object.
 func WarnOfACLEntries(ctx context.Context, c *objects.Change, what string, names func(line proxmox.Object) bool) {
 	all, err := ACLEntries(ctx, c.Client)
 	if err != nil {
@@ -40,22 +41,22 @@ func WarnOfACLEntries(ctx context.Context, c *objects.Change, what string, names
 		}
 	}
 	if len(going) > 0 {
-		// One summary for all objects, so that the CLI folds these warnings.
-		c.Diags.AddWarning("ACL entries are deleted with the object that they name", "Proxmox VE deletes these with the "+what+", and a new one of that name does not get them back: "+
-			objects.Listed(going)+". Entries that this run destroys by their own proxmox_acl are no additional loss.")
+		// All objects share one summary, so that the CLI collapses these warnings.
+		c.Diags.AddWarning("ACL entries are deleted with the object that they refer to", "Proxmox VE deletes these with the "+what+", and a new one of that name does not get them back: "+
+			objects.Listed(going)+". You can ignore entries whose proxmox_acl this run also destroys.")
 	}
 }
 
-// UserIDs is how PVE stores the ids of users and tokens.
+// UserIDs is the encoding in which PVE stores the IDs of users and tokens.
 const UserIDs = settings.Latin1
 
-// UserIDBytes rejects the ids that PVE stores and cannot find again.
+// UserIDBytes rejects IDs that PVE would store but could not find again.
 var UserIDBytes = settings.Matching(`[^\x{85}\x{a0}]+`, "free of characters that have the byte 85 or A0 in UTF-8, which Proxmox VE treats as whitespace in the id of a user")
 
 // ACLPath is the API path of the ACL entries.
 const ACLPath = "/access/acl"
 
-// SeenLine names whom a line is about as users do.
+// SeenLine adds the role and principal attributes to an ACL entry, in the form that users write.
 func SeenLine(line proxmox.Object) {
 	line["role"], line["principal"] = line["roleid"], line["ugid"]
 	if line["type"] == "group" {

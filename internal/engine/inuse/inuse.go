@@ -20,19 +20,19 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// GuestUse says how guests refer to an object. PVE deletes a bridge, a VNet or a mapping
-// whatever guests name it.
+// GuestUse describes how guests refer to an object. PVE deletes a bridge, a VNet or a mapping even
+// if guests still use it.
 type GuestUse struct {
-	// Slot is what the configuration keys of such devices begin with, property the part of their
-	// value that has one of the names.
+	// Slot is the key prefix of the devices to check. Property is the part of their value that is
+	// compared with Names.
 	Slot     string
 	Property settings.Prop
 	Names    []string
-	// OnNode selects the guests by their node; nil is all.
+	// OnNode selects guests by their node. If nil, all guests are checked.
 	OnNode func(node string) bool
 }
 
-// AttachedTo is the use of bridges or VNets by network interfaces of guests.
+// AttachedTo returns the use of bridges or VNets by guests' network interfaces.
 func AttachedTo(bridges ...string) GuestUse {
 	return GuestUse{Slot: "net", Property: settings.Prop{Name: "bridge"}, Names: bridges}
 }
@@ -49,11 +49,11 @@ func (u GuestUse) isIn(config *guestconfig.Config) bool {
 	return false
 }
 
-// configReads is how many configurations of guests are read at once.
+// configReads is the number of guest configurations read concurrently.
 const configReads = 8
 
-// guests names those that the token sees and that have the use. It returns what it has found
-// also where a guest could not be read.
+// guests returns the names of the visible guests that use the object. If a guest cannot be read, it
+// returns the others along with the error.
 func (u GuestUse) guests(ctx context.Context, client *proxmox.Client) ([]string, error) {
 	all, err := client.View.Guests(ctx)
 	if err != nil {
@@ -82,7 +82,7 @@ func (u GuestUse) guests(ctx context.Context, client *proxmox.Client) ([]string,
 	return slices.DeleteFunc(found, func(name string) bool { return name == "" }), err
 }
 
-// Warn adds a warning that names the guests with the use, and says what happens to them.
+// Warn adds a warning that names the guests that use the object and the consequence for them.
 func (u GuestUse) Warn(ctx context.Context, c *objects.Change, summary, object, outcome string) {
 	guests, err := u.guests(ctx, c.Client)
 	explain.AddWarning(c.Diags, "check which guests use "+object, err)
@@ -91,17 +91,17 @@ func (u GuestUse) Warn(ctx context.Context, c *objects.Change, summary, object, 
 	}
 }
 
-// MoveGuestsFirst is the way out for the guests of an object that is destroyed or replaced.
+// MoveGuestsFirst returns the remedy for guests that use an object which is destroyed or replaced.
 func MoveGuestsFirst(c *objects.Change) string {
 	if !c.Plan.Exists() {
 		return "\n\nUnless this run destroys or changes them too, change them first."
 	}
-	return "\n\nTo rename it, refer to it by its resource in the guests and set `lifecycle { create_before_destroy = true }`, so that they move to the new one first. " +
-		"That does not work where the new one has the same name."
+	return "\n\nTo rename it, reference its resource in the guests and set `lifecycle { create_before_destroy = true }`, so that they " +
+		"move to the new one first. That does not work if the new one has the same name."
 }
 
-// LeftOut selects the nodes that a change of the attribute "nodes" takes an object from; nil
-// where there are none. An empty set stands for all nodes.
+// LeftOut returns a predicate for the nodes that a change of the "nodes" attribute removes the
+// object from, or nil if there are none. An empty set means all nodes.
 func LeftOut(c *objects.Change) func(node string) bool {
 	before, after := c.State.List("nodes"), c.Plan.List("nodes")
 	if !c.State.Exists() || c.Deletes || len(after) == 0 || slices.Contains(after, "") || slices.Equal(before, after) {
@@ -112,11 +112,12 @@ func LeftOut(c *objects.Change) func(node string) bool {
 	}
 }
 
-// NamesWhere names the entries of a list for which a condition holds: a noun and the value of a key.
+// NamesWhere returns the names of the list entries that match a condition. Each name is the noun
+// followed by the value of key.
 func NamesWhere(ctx context.Context, client *proxmox.Client, list proxmox.ObjectPath, noun, key string, holds func(proxmox.Object) bool) ([]string, error) {
 	all, err := client.View.List(ctx, list, nil, nil)
 	if apierrors.IsPermission(err) {
-		return nil, nil // What the token may not see is left out, as PVE does in most lists.
+		return nil, nil // Omit what the token may not see, as PVE does in most lists.
 	}
 	var names []string
 	for _, each := range all {
@@ -128,7 +129,7 @@ func NamesWhere(ctx context.Context, client *proxmox.Client, list proxmox.Object
 	return names, err
 }
 
-// ReservationPool are the pools in which the provider keeps ids from being used again.
+// ReservationPool matches the pools in which the provider reserves VMIDs against reuse.
 var ReservationPool = regexp.MustCompile(`/id-[0-9]+$`)
 
 // ZonesPath is the API path of the SDN zones.

@@ -11,14 +11,14 @@ import (
 type Disk struct {
 	Props
 
-	// Volume is the volume's id ("local-lvm:vm-100-disk-0"), "storage:size" for
-	// a new one (size in GiB), "none" for an empty drive.
+	// Volume is the volume ID ("local-lvm:vm-100-disk-0"), "storage:size" for a new volume (size in
+	// GiB), or "none" for an empty drive.
 	Volume string
-	// Size is what PVE knows the volume to hold; nil where it does not say.
+	// Size is the volume's size as recorded by PVE, or nil if it is not set.
 	Size *Size
 }
 
-// ParseDisk reads a drive's property string.
+// ParseDisk parses a drive's property string.
 func ParseDisk(s string) (Disk, error) {
 	props, err := ParseProps(s)
 	if err != nil {
@@ -28,8 +28,8 @@ func ParseDisk(s string) (Disk, error) {
 	return Disk{Props: props, Volume: props.bare("file"), Size: size}, err
 }
 
-// NewVolume asks for a new volume on a storage: a size in GiB, or another word that PVE
-// has for one.
+// NewVolume returns the property string that allocates a volume on a storage. The size is in GiB,
+// or a keyword that PVE accepts in its place.
 func NewVolume(storage, size string) (string, error) {
 	var device Props
 	err := device.Set("", storage+":"+size)
@@ -46,11 +46,11 @@ func (d Disk) IsCDROM() bool {
 // cloud-init.
 func (d Disk) IsCloudInit() bool { return cloudInitVolume.MatchString(d.Volume) }
 
-// IsBase reports whether the volume is a template's, which a linked clone can stand on.
+// IsBase reports whether the volume is a template's base volume, which linked clones can use.
 func (d Disk) IsBase() bool { return baseVolume.MatchString(d.Volume) }
 
-// IsLinked reports whether the volume stands on one of a template, as far as its name
-// tells: thin LVM, where the template may go, gives it a name like any other.
+// IsLinked reports whether the volume's name shows that it is a linked clone of a base volume. On
+// LVM-thin, where the template can be deleted, a linked clone has an ordinary name.
 func (d Disk) IsLinked() bool { return linkedVolume.MatchString(d.Volume) }
 
 var (
@@ -59,8 +59,8 @@ var (
 	linkedVolume    = regexp.MustCompile(`[:/]base-\d+-[^/]+/`)
 )
 
-// Storage is the storage that holds the volume, "" for an empty drive, the
-// node's own and a path of the node.
+// Storage returns the volume's storage, or "" for an empty drive, the node's physical drive, or a
+// path on the node.
 func (d Disk) Storage() string {
 	storage, _, found := strings.Cut(d.Volume, ":")
 	if !found || strings.HasPrefix(storage, "/") {
@@ -69,11 +69,11 @@ func (d Disk) Storage() string {
 	return storage
 }
 
-// volumeFormats are the formats that PVE names in a volume's file name.
+// volumeFormats are the formats that PVE uses as file name extensions.
 var volumeFormats = []string{"qcow2", "vmdk", "raw"}
 
-// VolumeFormat is the format of the volume: the one that its name ends with,
-// else "raw", which is all that most block storages know.
+// VolumeFormat returns the format from the volume's extension. It defaults to "raw", the only
+// format of most block storages.
 func (d Disk) VolumeFormat() string {
 	for _, format := range volumeFormats {
 		if strings.HasSuffix(d.Volume, "."+format) {
@@ -83,7 +83,7 @@ func (d Disk) VolumeFormat() string {
 	return "raw"
 }
 
-// NIC is a "netN" of a VM. Pointers are nil where the property string does not say.
+// NIC is a "netN" of a VM. Pointers are nil for properties that are not set.
 type NIC struct {
 	// Model is "virtio", "e1000" …
 	Model string
@@ -93,14 +93,14 @@ type NIC struct {
 	LinkDown *bool
 }
 
-// nicModels are the models that serve as keys: "virtio=<mac>" is
+// nicModels are the models that can be used as keys: "virtio=<mac>" is short for
 // "model=virtio,macaddr=<mac>".
 var nicModels = []string{
 	"virtio", "e1000", "e1000-82540em", "e1000-82544gc", "e1000-82545em", "e1000e", "i82551", "i82557b",
 	"i82559er", "ne2k_isa", "ne2k_pci", "pcnet", "rtl8139", "vmxnet3",
 }
 
-// ParseNIC reads a network device's property string.
+// ParseNIC parses a network device's property string.
 func ParseNIC(s string) (NIC, error) {
 	props, err := ParseProps(s)
 	if err != nil {
@@ -116,8 +116,8 @@ func ParseNIC(s string) (NIC, error) {
 	return n, err
 }
 
-// SetNIC writes the model of a network device and its MAC address into its property
-// string, and keeps all else of it. PVE makes an address up for a device without one.
+// SetNIC sets the model and MAC address in a network device's property string and keeps its other
+// properties. PVE generates an address for a device without one.
 func SetNIC(s, model, mac string) (string, error) {
 	props, err := ParseProps(s)
 	if err != nil {

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// DiskFormats are the disk formats that a storage supports, sorted; none where it does not
-// report them.
+// DiskFormats are the disk formats that a storage supports, sorted. It is empty if the storage does
+// not report them.
 type DiskFormats []string
 
 // UnmarshalJSON reads the pair of supported formats and default format that versions 8 and 9
@@ -26,7 +26,7 @@ func (f *DiskFormats) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// Supported are the formats of an active storage. Version 8 reports none for a storage that
+// Supported returns the formats of an active storage. Version 8 reports none for a storage that
 // supports only raw.
 func (f DiskFormats) Supported() []string {
 	if len(f) == 0 {

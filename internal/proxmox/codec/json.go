@@ -1,6 +1,6 @@
-// Package codec reads and writes what Proxmox VE (PVE) puts into texts: property
-// strings, sizes, the ids of tasks and volumes, the marker in a description, and its own
-// way with JSON. It makes no calls.
+// Package codec parses and formats the text encodings of Proxmox VE (PVE): property strings, sizes,
+// task and volume IDs, the marker in a description, and PVE's loosely typed JSON. It makes no API
+// calls.
 package codec
 
 import (
@@ -12,23 +12,23 @@ import (
 	"unicode/utf8"
 )
 
-// PVE is written in Perl, where a number may become a string on the way, and a
-// truth is a number. These types take what comes.
+// PVE is written in Perl, so numbers may arrive as strings and booleans as numbers. These types
+// accept all of those forms.
 
-// Int is a number that PVE sends as a number or as a string. A fraction is cut
-// off; null and the empty string are 0.
+// Int is an integer that PVE sends as a number or as a string. Fractions are truncated; null and
+// the empty string are 0.
 type Int int64
 
 // Float is a number that PVE sends as a number or as a string.
 type Float float64
 
-// Bool is a truth that PVE sends as 0, 1, "", "0", "1", true or false.
+// Bool is a boolean that PVE sends as 0, 1, "", "0", "1", true or false.
 type Bool bool
 
-// Text is a text that PVE may send as a number. Null is the empty text.
+// Text is a string that PVE may send as a number. Null is the empty string.
 type Text string
 
-// Scalar is a JSON scalar as text.
+// Scalar returns a JSON scalar as a string.
 func Scalar(data []byte) (string, error) {
 	data = bytes.TrimSpace(data)
 	switch {
@@ -79,7 +79,7 @@ func (f *Float) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// UnmarshalJSON reads PVE's forms of a truth.
+// UnmarshalJSON reads any of PVE's boolean forms.
 func (b *Bool) UnmarshalJSON(data []byte) error {
 	s, err := Scalar(data)
 	if err != nil {
@@ -104,8 +104,8 @@ func (t *Text) UnmarshalJSON(data []byte) error {
 	return err
 }
 
-// ParseBool reads a truth in all the spellings that PVE accepts in property
-// strings. (As a parameter of its own PVE takes only 0 and 1.)
+// ParseBool parses any boolean spelling that PVE accepts in property strings. (As a top-level
+// parameter, PVE accepts only 0 and 1.)
 func ParseBool(s string) (truth, ok bool) {
 	switch strings.ToLower(s) {
 	case "1", "on", "yes", "true":
@@ -117,7 +117,7 @@ func ParseBool(s string) (truth, ok bool) {
 	}
 }
 
-// FormatBool writes a truth as PVE wants it in parameters and property strings.
+// FormatBool formats a boolean for PVE's parameters and property strings.
 func FormatBool(b bool) string {
 	if b {
 		return "1"

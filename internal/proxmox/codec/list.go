@@ -2,10 +2,10 @@ package codec
 
 import "strings"
 
-// SplitAny takes a list apart at each of the separators, and leaves empty items out.
+// SplitAny splits a list at any of the separators and drops empty items.
 func SplitAny(list, separators string) []string {
 	return strings.FieldsFunc(list, func(r rune) bool { return strings.ContainsRune(separators, r) })
 }
 
-// SplitList takes apart PVE's usual list, such as of tags: with semicolons, commas or blanks.
+// SplitList splits a PVE list, such as tags, at semicolons, commas and spaces.
 func SplitList(list string) []string { return SplitAny(list, ";, ") }

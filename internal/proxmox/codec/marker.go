@@ -11,46 +11,46 @@ import (
 	"unicode/utf8"
 )
 
-// MaxDescription is how many characters PVE accepts as a description, the
-// marker's line included.
+// MaxDescription is the maximum number of characters that PVE accepts in a description, including
+// the marker line.
 const MaxDescription = 8192
 
 const (
 	markerKey      = "terraform-proxmox-uid="
 	markerCreating = " creating"
 	markerRests    = " stopped"
-	// blanks is what PVE cuts from a description's end.
+	// blanks are the characters that PVE trims from the end of a description.
 	blanks = " \t\n\r\f\v"
 )
 
 var uidPattern = regexp.MustCompile(`^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$`)
 
-// ErrInvalidUID says that a marker's uid is not a lower-case UUID.
-var ErrInvalidUID = errors.New("the uid of a marker is a UUID in lower case")
+// ErrInvalidUID is returned if a marker's UID is not a lowercase UUID.
+var ErrInvalidUID = errors.New("the uid of a marker must be a lowercase UUID")
 
-// Marker is the line in a guest's description that decides whose it is:
+// Marker is the line in a guest's description that identifies it as managed:
 //
 //	terraform-proxmox-uid=<uuid>/<vmid>[ creating[ <source>[ stopped]]]
 type Marker struct {
-	// UID is random and belongs to one guest for all its life.
+	// UID is random and never changes for the life of the guest.
 	UID string
-	// VMID is the guest's own. PVE copies descriptions when it clones or
-	// restores, so that a line with another vmid is a copy.
+	// VMID is the guest's own VMID. PVE copies descriptions when it clones or restores, so a line
+	// with another VMID is a copy.
 	VMID int
-	// Creating is set until the guest's creation has come to its end.
+	// Creating is set until the guest's creation has finished.
 	Creating bool
-	// Source says, as long as the guest is Creating, what it is made from: a word of
-	// whoever makes it, and empty where that needs no telling.
+	// Source identifies what the guest is created from, while Creating is set. It is a word chosen
+	// by the caller, and empty if not needed.
 	Source string
-	// Rests says, beside a source, that the guest is made in the place of one that
-	// did not run: it is not to be started for its own sake.
+	// Rests, together with a source, means that the guest replaces one that was not running, so it
+	// should not be started unless something else requires it.
 	Rests bool
 }
 
-// NewUID makes a random uid for a new guest.
+// NewUID returns a random UID for a new guest.
 func NewUID() string {
 	var b [16]byte
-	_, _ = rand.Read(b[:]) // Never fails: crypto/rand ends the program instead.
+	_, _ = rand.Read(b[:]) // Never fails: crypto/rand crashes the program instead.
 	b[6] = b[6]&0x0f | 0x40
 	b[8] = b[8]&0x3f | 0x80
 	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
@@ -67,9 +67,9 @@ func (m Marker) String() string {
 	return line
 }
 
-// ParseMarker finds the marker of the guest vmid in its description. There is
-// none when the line names another vmid (a copy), or is not the only one of its
-// kind: whose guest that would be, nobody could tell.
+// ParseMarker returns the marker of guest vmid from its description. It reports false if the line
+// names another VMID (a copy), or if there are several marker lines, which makes ownership
+// ambiguous.
 func ParseMarker(description string, vmid int) (Marker, bool) {
 	lines := markerLines(description)
 	if len(lines) != 1 {
@@ -100,7 +100,7 @@ func parseMarkerLine(line string) (Marker, bool) {
 	return Marker{UID: uid, VMID: vmid, Creating: creating, Source: source, Rests: rests}, true
 }
 
-// cutCreating splits off what is behind the id while the guest is being made.
+// cutCreating splits off the "creating" suffix that follows the VMID, and the source after it.
 func cutCreating(text string) (rest, source string, creating bool) {
 	rest, source, creating = strings.Cut(text, markerCreating)
 	if source != "" && !strings.HasPrefix(source, " ") {
@@ -109,7 +109,7 @@ func cutCreating(text string) (rest, source string, creating bool) {
 	return rest, strings.TrimPrefix(source, " "), creating
 }
 
-// cutRests splits off what is behind the source of a guest that rests.
+// cutRests splits off the "stopped" suffix that follows the source.
 func cutRests(text string) (source string, rests bool) {
 	source, rests = strings.CutSuffix(text, markerRests)
 	if source == "" {
@@ -118,7 +118,7 @@ func cutRests(text string) (source string, rests bool) {
 	return source, rests
 }
 
-// DescriptionLines are a description's lines without the blanks around them.
+// DescriptionLines yields a description's lines without surrounding whitespace.
 func DescriptionLines(description string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for line := range strings.SplitSeq(description, "\n") {
@@ -129,8 +129,8 @@ func DescriptionLines(description string) iter.Seq[string] {
 	}
 }
 
-// HasMarker reports whether a description holds a marker's line, a copy of another
-// guest's too.
+// HasMarker reports whether a description contains a marker line, including a copy of another
+// guest's.
 func HasMarker(description string) bool { return len(markerLines(description)) > 0 }
 
 func markerLines(description string) []string {
@@ -143,22 +143,21 @@ func markerLines(description string) []string {
 	return found
 }
 
-// isMarkerLine is true of copies too: a user's text never holds one. What only begins
-// like a marker is the user's.
+// isMarkerLine reports whether a line is a marker, including a copy: user text never contains one.
+// A line that only starts like a marker is user text.
 func isMarkerLine(line string) bool {
 	_, ok := parseMarkerLine(strings.Trim(line, blanks))
 	return ok
 }
 
-// JoinDescription appends the marker to the user's text. It fails when the text
-// holds a marker's line, or when the whole is longer than
-// [MaxDescription].
+// JoinDescription appends the marker to the user's text. It fails if the text contains a marker
+// line, or if the result is longer than [MaxDescription].
 func JoinDescription(user string, m Marker) (string, error) {
 	if !uidPattern.MatchString(m.UID) {
 		return "", ErrInvalidUID
 	}
 	if HasMarker(user) {
-		return "", fmt.Errorf("a description may not hold the line of an ownership marker (%s…), which the provider writes itself: leave it out", markerKey)
+		return "", fmt.Errorf("a description must not contain an ownership marker line (%s…), which the provider writes itself: remove it", markerKey)
 	}
 	whole := m.String()
 	if user = strings.TrimRight(user, blanks); user != "" {
@@ -170,8 +169,8 @@ func JoinDescription(user string, m Marker) (string, error) {
 	return whole, nil
 }
 
-// SplitDescription is the user's part of a description: everything but marker
-// lines, with its end cut as PVE cuts it.
+// SplitDescription returns the user's part of a description: everything but marker lines, with the
+// end trimmed as PVE trims it.
 func SplitDescription(description string) string {
 	var kept []string
 	for line := range strings.SplitSeq(description, "\n") {

@@ -2,23 +2,22 @@ package codec
 
 import "strings"
 
-// Mount is the "rootfs" or an "mpN" of a container. Pointers are optional: nil
-// means that the property string does not mention the key.
+// Mount is the "rootfs" or an "mpN" of a container. Pointers are nil for properties that are not
+// set.
 type Mount struct {
 	Props
 
-	// Volume is the volume's id, "storage:size" for a new one (size in GiB), a
-	// folder of the node (a bind mount) or a device of the node.
+	// Volume is the volume ID, "storage:size" for a new volume (size in GiB), or a directory (a
+	// bind mount) or device on the node.
 	Volume string
-	// Path is where it is mounted; a root volume has none.
+	// Path is the mount path. A root volume has none.
 	Path *string
-	// Size is what PVE knows the volume to hold.
+	// Size is the volume's size as recorded by PVE.
 	Size   *Size
 	Backup *bool
 }
 
-// ParseMount reads a mount point's property string. Of what cannot be read there
-// is the volume at least.
+// ParseMount parses a mount point's property string. If it is invalid, only Volume is set.
 func ParseMount(s string) Mount {
 	volume, _, _ := strings.Cut(s, ",")
 	props, err := ParseProps(s)
@@ -33,11 +32,10 @@ func ParseMount(s string) Mount {
 	return Mount{Props: props, Volume: props.bare("volume"), Path: props.text("mp"), Size: size, Backup: backup}
 }
 
-// IsVolume reports whether it is a volume of a storage: neither a bind mount nor a
-// device.
+// IsVolume reports whether the mount is a storage volume rather than a bind mount or a device.
 func (m Mount) IsVolume() bool { return !strings.HasPrefix(m.Volume, "/") }
 
-// Storage is the storage that holds the volume, "" of what is none.
+// Storage returns the volume's storage, or "" for a bind mount or a device.
 func (m Mount) Storage() string {
 	storage, _, _ := strings.Cut(m.Volume, ":")
 	if !m.IsVolume() {

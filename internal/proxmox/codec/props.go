@@ -8,8 +8,8 @@ import (
 
 // Prop is one "key=value" of a property string.
 type Prop struct {
-	// Key is empty for a value that was written without its key: that of the
-	// default key, which only the format knows.
+	// Key is empty for a value written without a key. Such a value belongs to the format's default
+	// key.
 	Key, Value string
 }
 
@@ -20,16 +20,15 @@ func (p Prop) String() string {
 	return p.Key + "=" + p.Value
 }
 
-// PropError is a value that would not stay in its place: PVE would read what is
-// behind a separator in it as another key.
+// PropError reports a value that contains a separator, after which PVE would read another key.
 type PropError struct{ Value string }
 
 func (e *PropError) Error() string {
-	return fmt.Sprintf("%.200q holds a separator or a control character, behind which Proxmox VE would read another setting", e.Value)
+	return fmt.Sprintf("%.200q contains a separator or a control character, after which Proxmox VE would read another setting", e.Value)
 }
 
-// check refuses a value that says more than its own. One without a key becomes a key
-// where it holds an equals sign.
+// check rejects a property that would inject another one. A value without a key must not contain an
+// equals sign, or it would be read as a key.
 func (p Prop) check() error {
 	bare := p.Key == "" && strings.Contains(p.Value, "=")
 	if bare || strings.ContainsAny(p.Key, ",=") || strings.Contains(p.Value, ",") || strings.ContainsFunc(p.String(), isControl) {
@@ -38,17 +37,16 @@ func (p Prop) check() error {
 	return nil
 }
 
-// isControl reports whether a character is one of ASCII's control characters. Those of Latin-1
-// are bytes of UTF-8 to PVE, see [ToBytes].
+// isControl reports whether r is an ASCII control character. To PVE, the Latin-1 control characters
+// are UTF-8 bytes; see [ToBytes].
 func isControl(r rune) bool { return r < ' ' || r == 0x7f }
 
-// Props is a property string as it was written: order and unknown keys are
-// kept, so that a rewrite loses no setting.
+// Props is a parsed property string. It keeps the order and unknown keys, so that a rewrite loses
+// no setting.
 type Props struct{ list []Prop }
 
-// ParseProps splits a property string by PVE's rules: parts are separated by
-// commas, blank parts are skipped, a key occurs once, at most one value stands
-// without its key, and a value is not empty.
+// ParseProps parses a property string by PVE's rules: parts are separated by commas, blank parts
+// are skipped, keys are unique, at most one value has no key, and values are not empty.
 func ParseProps(s string) (Props, error) {
 	var p Props
 	for part := range strings.SplitSeq(s, ",") {
@@ -73,8 +71,7 @@ func (p *Props) index(key string) int {
 	return slices.IndexFunc(p.list, func(prop Prop) bool { return prop.Key == key })
 }
 
-// Get returns the value of a key; that of the key "" is the one written without
-// a key.
+// Get returns the value of a key. The key "" selects the value written without a key.
 func (p *Props) Get(key string) (string, bool) {
 	i := p.index(key)
 	if i < 0 {
@@ -83,8 +80,8 @@ func (p *Props) Get(key string) (string, bool) {
 	return p.list[i].Value, true
 }
 
-// Set changes a key's value in its place, or appends it; a value without a key
-// goes first. One that would write another key is a [*PropError].
+// Set changes a key's value in place, or appends it; a value without a key goes first. It returns a
+// [*PropError] for a value that would inject another key.
 func (p *Props) Set(key, value string) error {
 	prop := Prop{Key: key, Value: value}
 	if err := prop.check(); err != nil {
@@ -106,7 +103,8 @@ func (p *Props) Delete(key string) {
 	p.list = slices.DeleteFunc(p.list, func(prop Prop) bool { return prop.Key == key })
 }
 
-// bare is the value of a key that may be left out before it, "" for none.
+// bare returns the value of a default key, which may be written without its name, or "" if it is
+// not set.
 func (p *Props) bare(key string) string {
 	value, ok := p.Get(key)
 	if !ok {
@@ -115,7 +113,7 @@ func (p *Props) bare(key string) string {
 	return value
 }
 
-// text is a key's value, nil where there is none; truth and size read it.
+// text returns a key's value, or nil if it is not set.
 func (p *Props) text(key string) *string {
 	value, ok := p.Get(key)
 	if !ok {
@@ -148,10 +146,10 @@ func (p *Props) size() (*Size, error) {
 	return &size, nil
 }
 
-// All lists the properties in their order.
+// All returns the properties in order.
 func (p *Props) All() []Prop { return slices.Clone(p.list) }
 
-// Text is the property string that the properties make.
+// Text formats the property string.
 func (p *Props) Text() string {
 	parts := make([]string, len(p.list))
 	for i, prop := range p.list {

@@ -25,7 +25,7 @@ func TestDisk(t *testing.T) {
 	}
 }
 
-// TestLinkedClone: a volume's name tells what it stands on, and what can stand on it.
+// TestLinkedClone checks that base volumes and linked clones are recognized by their names.
 func TestLinkedClone(t *testing.T) {
 	t.Parallel()
 	for volume, want := range map[string]struct{ base, linked bool }{
@@ -86,7 +86,7 @@ func TestNIC(t *testing.T) {
 	}
 }
 
-// FuzzSet holds that a value changes its own key and no other, whatever it is.
+// FuzzSet checks that any value changes only its own key.
 func FuzzSet(f *testing.F) {
 	for _, value := range []string{"vmbr0", "/data", "/data,backup=1,ro=1", "passthrough,quota=1", "a=b", "x\ny", "\x1b[2J", ",", " ", "a;b"} {
 		f.Add("local-lvm:vm-1-disk-0,mp=/srv,size=1G", "mp", value)

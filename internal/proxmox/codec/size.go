@@ -51,8 +51,8 @@ func unitOf(letter string) int64 {
 	}
 }
 
-// String writes the size in the largest unit, up to T, that holds it whole, as
-// PVE does: "512M", "2560M", "0T".
+// String formats the size as PVE does, in the largest unit up to T that divides it evenly: "512M",
+// "2560M", "0T".
 func (s Size) String() string {
 	n, unit := int64(s), ""
 	for _, next := range []string{"K", "M", "G", "T"} {
@@ -64,10 +64,10 @@ func (s Size) String() string {
 	return strconv.FormatInt(n, 10) + unit
 }
 
-// MarshalText writes the size as String does.
+// MarshalText formats the size like String.
 func (s Size) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
-// UnmarshalText reads what [ParseSize] does.
+// UnmarshalText parses the size with [ParseSize].
 func (s *Size) UnmarshalText(text []byte) error {
 	size, err := ParseSize(string(text))
 	if err != nil {
@@ -77,7 +77,7 @@ func (s *Size) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// extent is what LVM rounds a volume's size up to, the coarsest of all storage types.
+// extent is the multiple to which LVM rounds up a volume's size, the coarsest of all storage types.
 const extent = 4 << 20
 
 // Satisfies reports whether a volume of this size is what a storage creates for a requested size.

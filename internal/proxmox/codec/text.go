@@ -12,13 +12,13 @@ import (
 // as one character. Text within Latin-1 survives that. A single character above U+00FF makes
 // Perl write the whole file as UTF-8, which encodes every other entry in it a second time.
 
-// IsLatin1 reports whether a text has no character above U+00FF.
+// IsLatin1 reports whether text has no character above U+00FF.
 func IsLatin1(text string) bool {
 	return !strings.ContainsFunc(text, func(r rune) bool { return r > unicode.MaxLatin1 })
 }
 
-// ToBytes returns a text with one character for each of its UTF-8 bytes, which PVE stores as
-// those bytes. A text that is in this form already stays as it is.
+// ToBytes returns text with one character for each of its UTF-8 bytes, which PVE stores as those
+// bytes. Text already in this form is returned unchanged.
 func ToBytes(text string) string {
 	if _, is := asUTF8(text); is {
 		return text
@@ -30,8 +30,8 @@ func ToBytes(text string) string {
 	return string(chars)
 }
 
-// FromBytes is the inverse of [ToBytes]. A value that is no UTF-8, or that was encoded twice,
-// stays as it is, so that [ToBytes] never gives other bytes for the latter than PVE has.
+// FromBytes is the inverse of [ToBytes]. A value that is not UTF-8 is returned unchanged. So is one
+// that was encoded twice, so that [ToBytes] maps it back to the bytes that PVE has.
 func FromBytes(value string) string {
 	text, is := asUTF8(value)
 	if _, twice := asUTF8(text); !is || twice {
@@ -40,7 +40,8 @@ func FromBytes(value string) string {
 	return text
 }
 
-// Latin1Bytes returns the byte that each character stands for; ok is false for a text outside Latin-1.
+// Latin1Bytes converts each character to the byte of the same value. ok is false for text outside
+// Latin-1.
 func Latin1Bytes(text string) (bytes string, ok bool) {
 	raw := make([]byte, 0, len(text))
 	for _, r := range text {
@@ -52,7 +53,7 @@ func Latin1Bytes(text string) (bytes string, ok bool) {
 	return string(raw), true
 }
 
-// asUTF8 reads characters as bytes; ok is set where they are UTF-8 and not just ASCII.
+// asUTF8 interprets characters as bytes. ok is true if they are valid UTF-8 and not plain ASCII.
 func asUTF8(value string) (text string, ok bool) {
 	if utf8.RuneCountInString(value) == len(value) {
 		return "", false
@@ -61,8 +62,8 @@ func asUTF8(value string) (text string, ok bool) {
 	return text, ok && utf8.ValidString(text)
 }
 
-// PercentEncode escapes what PVE escapes in its files: control characters, the bytes above
-// ASCII, colons and percent signs.
+// PercentEncode escapes the characters that PVE escapes in its files: control characters, non-ASCII
+// bytes, colons and percent signs.
 func PercentEncode(text string) string {
 	var encoded strings.Builder
 	for _, b := range []byte(text) {
@@ -75,7 +76,8 @@ func PercentEncode(text string) string {
 	return encoded.String()
 }
 
-// FromBase64 decodes a text that PVE stores in base64; ok is false where it could not use it.
+// FromBase64 decodes text that PVE stores in base64. ok is false unless the value is single-line
+// base64 of UTF-8 text.
 func FromBase64(value string) (text string, ok bool) {
 	raw, err := base64.StdEncoding.Strict().DecodeString(value)
 	if err != nil || !utf8.Valid(raw) || strings.ContainsAny(value, "\r\n") {
@@ -84,7 +86,7 @@ func FromBase64(value string) (text string, ok bool) {
 	return string(raw), true
 }
 
-// ToBase64 encodes a text, unless it is the base64 form of a readable text already.
+// ToBase64 encodes text, unless it already is the base64 form of readable text.
 func ToBase64(text string) string {
 	decoded, is := FromBase64(text)
 	if is && !strings.ContainsFunc(decoded, func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) }) {

@@ -15,13 +15,13 @@ func (t TokenID) String() string { return t.User + "@" + t.Realm + "!" + t.Name 
 
 var (
 	uuidPattern = regexp.MustCompile(`(?i)[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}`)
-	// PVE's rules: the names of tokens have at least two characters.
+	// PVE requires token names to have at least two characters.
 	tokenIDPattern = regexp.MustCompile(`^([^\s:/@!]+(?:@[^\s:/@!]+)?)@([A-Za-z][A-Za-z0-9._-]+)!([A-Za-z][A-Za-z0-9._-]+)$`)
 )
 
-// ParseTokenID parses "user@realm!tokenid". It names the three usual mistakes
-// (a secret in place of the id, no "!", no realm). Its errors never repeat what
-// was given, which may be a secret.
+// ParseTokenID parses "user@realm!tokenid". It has specific errors for the three common mistakes: a
+// secret instead of the ID, no "!", and no realm. Errors never echo the input, which may be a
+// secret.
 func ParseTokenID(s string) (TokenID, error) {
 	const form = `a token id has the form user@realm!tokenid, for instance terraform@pve!ci`
 	s = strings.TrimSpace(s)
@@ -45,8 +45,8 @@ func ParseTokenID(s string) (TokenID, error) {
 	return TokenID{User: parts[1], Realm: parts[2], Name: parts[3]}, nil
 }
 
-// SplitToken splits "user@realm!tokenid=secret", the form in which PVE's
-// Authorization header wants a token. Its errors never repeat what was given.
+// SplitToken splits "user@realm!tokenid=secret", the format of PVE's Authorization header. Errors
+// never echo the input.
 func SplitToken(s string) (id, secret string, err error) {
 	id, secret, found := strings.Cut(strings.TrimSpace(s), "=")
 	if !found || secret == "" {

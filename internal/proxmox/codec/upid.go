@@ -11,12 +11,12 @@ import (
 // numbers are in hexadecimal.
 type UPID struct {
 	Node string
-	// PID, PStart and Start tell one worker from every other.
+	// PID, PStart and Start identify the worker process.
 	PID    int64
 	PStart int64
 	Start  time.Time
-	// Type is the kind of task ("qmclone"); ID its object, of a clone the
-	// *source's* vmid. It may be empty.
+	// Type is the kind of task ("qmclone"). ID is its object and may be empty; for a clone it is
+	// the VMID of the source.
 	Type string
 	ID   string
 	// User is the "user@realm" or "user@realm!tokenid" that started it.
@@ -25,22 +25,22 @@ type UPID struct {
 	raw string
 }
 
-// UPIDPattern is how PVE spells the id of a task, for a regular expression.
+// UPIDPattern is an unanchored regular expression for a task ID.
 const UPIDPattern = `UPID:([A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?):([0-9A-Fa-f]{8}):([0-9A-Fa-f]{8,9}):([0-9A-Fa-f]{8}):([^:\s/]+):([^:\s/]*):([^:\s/]+):`
 
 var upidPattern = regexp.MustCompile(`^` + UPIDPattern + `$`)
 
-// ParseUPID parses a task's id.
+// ParseUPID parses a task ID.
 func ParseUPID(s string) (UPID, error) {
 	parts := upidPattern.FindStringSubmatch(s)
 	if parts == nil {
-		return UPID{}, fmt.Errorf("%.200q is not the id of a task", s)
+		return UPID{}, fmt.Errorf("%.200q is not a task id", s)
 	}
 	var numbers [3]int64
 	for i, hex := range parts[2:5] {
 		n, err := strconv.ParseInt(hex, 16, 64)
 		if err != nil {
-			return UPID{}, fmt.Errorf("%.200q is not the id of a task: %w", s, err)
+			return UPID{}, fmt.Errorf("%.200q is not a task id: %w", s, err)
 		}
 		numbers[i] = n
 	}
@@ -55,7 +55,7 @@ func (u UPID) String() string { return u.raw }
 // IsZero reports whether there is no task.
 func (u UPID) IsZero() bool { return u.raw == "" }
 
-// UnmarshalText reads what [ParseUPID] does.
+// UnmarshalText parses the UPID with [ParseUPID].
 func (u *UPID) UnmarshalText(text []byte) error {
 	upid, err := ParseUPID(string(text))
 	if err != nil {

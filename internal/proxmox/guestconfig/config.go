@@ -11,20 +11,19 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// Config is the configuration of a guest, whatever its kind. Numbers are
-// text, as in PVE's own file.
+// Config is the configuration of a VM or container. Numbers are strings, as in PVE's own file.
 type Config struct {
 	Kind Kind
 	Node string
 	VMID int
-	// Current are the values in force. Read by [VMService.Config], they have
-	// pending changes merged in, and Pending is empty.
+	// Current contains the values in effect. When read by [VMService.Config], pending changes are
+	// merged in and Pending is empty.
 	Current map[string]string
-	// Pending are the values that wait for the guest's next start.
+	// Pending contains the values that take effect at the guest's next start.
 	Pending map[string]string
-	// PendingDelete are the keys that go away then, sorted.
+	// PendingDelete lists the keys that are removed at the next start, sorted.
 	PendingDelete []string
-	// Digest identifies this state of the configuration.
+	// Digest identifies this version of the configuration.
 	Digest string
 }
 
@@ -42,10 +41,10 @@ func (c *Config) Set(key, value string) {
 	c.Current[key] = value
 }
 
-// Get is the value of a key in force, "" when it is not set.
+// Get returns the current value of a key, or "" if it is not set.
 func (c *Config) Get(key string) string { return c.Current[key] }
 
-// Wanted is the value of a key once pending changes are in force.
+// Wanted returns the value that a key has once pending changes take effect.
 func (c *Config) Wanted(key string) string {
 	if value, ok := c.Pending[key]; ok {
 		return value
@@ -56,16 +55,16 @@ func (c *Config) Wanted(key string) string {
 	return c.Current[key]
 }
 
-// Disks are the disks by slot ("scsi0"), without CD-ROMs, unused volumes and the
-// machine's own state.
+// Disks returns the disks by slot ("scsi0"), without CD-ROMs, unused volumes, the EFI disk and the
+// TPM state.
 func (c *Config) Disks() map[string]codec.Disk {
 	return c.drives(DiskSlots, func(d codec.Disk) bool { return !d.IsCDROM() })
 }
 
-// CDROMs are the CD-ROM drives by slot, the cloud-init drive included.
+// CDROMs returns the CD-ROM drives by slot, including the cloud-init drive.
 func (c *Config) CDROMs() map[string]codec.Disk { return c.drives(DiskSlots, codec.Disk.IsCDROM) }
 
-// Mounts are a container's root volume and mount points, by slot ("rootfs", "mp0").
+// Mounts returns a container's root volume and mount points by slot ("rootfs", "mp0").
 func (c *Config) Mounts() map[string]codec.Mount {
 	found := map[string]codec.Mount{}
 	for key, value := range c.Current {
@@ -79,8 +78,8 @@ func (c *Config) Mounts() map[string]codec.Mount {
 // IsMount reports whether a key is a container's root volume or one of its mount points.
 func IsMount(key string) bool { return key == "rootfs" || MountSlots.Has(key) }
 
-// SizeOf is the size of the volume in a slot, nil where PVE does not say; ok tells
-// whether there is one.
+// SizeOf returns the size of the volume in a slot, or nil if PVE does not report it. ok reports
+// whether the slot has a volume.
 func (c *Config) SizeOf(slot string) (size *codec.Size, ok bool) {
 	if mount, ok := c.Mounts()[slot]; ok {
 		return mount.Size, true
@@ -89,7 +88,7 @@ func (c *Config) SizeOf(slot string) (size *codec.Size, ok bool) {
 	return disk.Size, ok
 }
 
-// Unused are the volumes that are attached nowhere, by "unusedN".
+// Unused returns the detached volumes by slot ("unusedN").
 func (c *Config) Unused() map[string]codec.Disk { return c.drives(UnusedSlots, anyDisk) }
 
 func anyDisk(codec.Disk) bool { return true }
@@ -102,7 +101,7 @@ func (c *Config) drives(slots Slots, wanted func(codec.Disk) bool) map[string]co
 		}
 		disk, err := codec.ParseDisk(value)
 		if err != nil {
-			// What cannot be read is not made to vanish.
+			// Keep the volume even if its properties cannot be parsed.
 			volume, _, _ := strings.Cut(value, ",")
 			disk = codec.Disk{Volume: volume}
 		}
@@ -113,7 +112,7 @@ func (c *Config) drives(slots Slots, wanted func(codec.Disk) bool) map[string]co
 	return found
 }
 
-// NICs are the network devices by slot ("net0").
+// NICs returns the network devices by slot ("net0").
 func (c *Config) NICs() map[string]codec.NIC {
 	found := map[string]codec.NIC{}
 	for key, value := range c.Current {
@@ -129,15 +128,15 @@ func (c *Config) NICs() map[string]codec.NIC {
 	return found
 }
 
-// Description is the description as PVE has it, marker and all.
+// Description returns the raw description, including the marker.
 func (c *Config) Description() string { return c.Current["description"] }
 
-// Marker is the guest's own marker, if it carries one.
+// Marker returns the guest's own marker, if it has one.
 func (c *Config) Marker() (codec.Marker, bool) {
 	return codec.ParseMarker(c.Description(), c.VMID)
 }
 
-// Name is the guest's name: a container's is its host name.
+// Name returns a VM's name or a container's hostname.
 func (c *Config) Name() string {
 	if c.Kind == KindContainer {
 		return c.Current["hostname"]
@@ -145,24 +144,25 @@ func (c *Config) Name() string {
 	return c.Current["name"]
 }
 
-// Lock is the operation that holds the guest ("clone", "backup"), "" for none.
+// Lock returns the operation that has locked the guest ("clone", "backup"), or "".
 func (c *Config) Lock() string { return c.Current["lock"] }
 
-// IsBlank reports whether a VM has nothing but some memory. PVE writes such a configuration,
-// without a lock, while it restores a backup, and leaves it behind where that fails.
+// IsBlank reports whether a VM's configuration has nothing but a memory setting. PVE writes such a
+// configuration, without a lock, while it restores a backup, and leaves it behind if the restore
+// fails.
 func (c *Config) IsBlank() bool {
 	return c.Kind == KindVM && (len(c.Current) == 0 || len(c.Current) == 1 && c.Get("memory") == "128")
 }
 
-// Template reports whether it is a template.
+// Template reports whether the guest is a template.
 func (c *Config) Template() bool {
 	template, _ := codec.ParseBool(c.Current["template"])
 	return template
 }
 
-// BootDisk is the slot of the first disk in the boot order, never a CD-ROM or a
-// network device. Where neither "boot" nor the old "bootdisk" names one, a disk
-// that is the only one is meant.
+// BootDisk returns the slot of the first disk in the boot order, never a CD-ROM or a network
+// device. If neither "boot" nor the legacy "bootdisk" names one and the VM has only one disk, it
+// returns that disk.
 func (c *Config) BootDisk() (slot string, ok bool) {
 	disks := c.Disks()
 	for _, slot := range c.bootOrder() {
@@ -181,8 +181,8 @@ func (c *Config) BootDisk() (slot string, ok bool) {
 	return "", false
 }
 
-// bootOrder are the devices of "boot: order=scsi0;ide2;net0". The old form,
-// letters such as "cdn", names none.
+// bootOrder returns the devices in "boot: order=scsi0;ide2;net0". The legacy form, letters such as
+// "cdn", yields none.
 func (c *Config) bootOrder() []string {
 	props, err := codec.ParseProps(c.Current["boot"])
 	if err != nil {
@@ -192,14 +192,14 @@ func (c *Config) bootOrder() []string {
 	return codec.SplitAny(order, ";, \t\x00")
 }
 
-// SMBIOSUUID is the machine's UUID, "" when there is none.
+// SMBIOSUUID returns the VM's SMBIOS UUID, or "" if it has none.
 func (c *Config) SMBIOSUUID() string {
 	return property(c.Current["smbios1"], "uuid")
 }
 
-// MACs are the addresses of a container's network interfaces by slot, "" of a VM
-// and where there are none. PVE makes them up, and a clone gets others, so that
-// they tell containers apart.
+// MACs returns the MAC addresses of a container's network interfaces with their slots, or "" for a
+// VM or a container without any. PVE generates them, and a clone gets new ones, so they identify a
+// container.
 func (c *Config) MACs() string {
 	if c.Kind != KindContainer {
 		return ""
@@ -217,14 +217,14 @@ func (c *Config) MACs() string {
 	return strings.Join(found, ",")
 }
 
-// CTime is when PVE made the guest, seconds since 1970; 0 when it does not say.
-// A clone keeps the time of its template.
+// CTime returns the guest's creation time in Unix seconds, or 0 if PVE does not report it. A clone
+// keeps the time of its template.
 func (c *Config) CTime() int64 {
 	ctime, _ := strconv.ParseInt(property(c.Current["meta"], "ctime"), 10, 64)
 	return ctime
 }
 
-// property is one of a property string, "" for none.
+// property returns one property of a property string, or "" if it is not set.
 func property(value, name string) string {
 	props, err := codec.ParseProps(value)
 	if err != nil {
@@ -234,8 +234,8 @@ func property(value, name string) string {
 	return text
 }
 
-// PendingKeys are the keys that wait for the next start, sorted. A container's volume whose
-// size= alone is corrected is not among them: that only records what the volume has already.
+// PendingKeys returns the keys with pending changes, sorted. It omits a container volume whose only
+// change is size=, because that merely records the volume's actual size.
 func (c *Config) PendingKeys() []string {
 	sizeless := func(line string) []string {
 		return slices.DeleteFunc(strings.Split(line, ","), func(property string) bool { return strings.HasPrefix(property, "size=") })
@@ -250,8 +250,8 @@ func (c *Config) PendingKeys() []string {
 	return slices.Compact(keys)
 }
 
-// UnfilteredNICs are the slots of the network devices whose firewall flag is off,
-// sorted: no rule concerns what passes them.
+// UnfilteredNICs returns the sorted slots of the network devices whose firewall flag is off. No
+// rule applies to their traffic.
 func (c *Config) UnfilteredNICs() []string {
 	var slots []string
 	for slot, value := range c.Current {
@@ -271,8 +271,8 @@ func (c *Config) UnfilteredNICs() []string {
 	return slots
 }
 
-// Volumes are the ids of the storage volumes in force, by slot: disks, EFI disk, TPM state, root
-// volume, mount points and unused volumes. CD-ROM drives, bind mounts and devices are left out.
+// Volumes returns the IDs of the current storage volumes by slot: disks, EFI disk, TPM state, root
+// volume, mount points and unused volumes. CD-ROM drives, bind mounts and devices are omitted.
 func (c *Config) Volumes() map[string]string {
 	volumes := map[string]string{}
 	for slot, value := range c.Current {
@@ -286,13 +286,14 @@ func (c *Config) Volumes() map[string]string {
 	return volumes
 }
 
-// ForeignSlots are the slots whose volume has another guest's VMID in its name, sorted.
+// ForeignSlots returns the sorted slots whose volume has another guest's VMID in its name.
 func (c *Config) ForeignSlots() []string {
 	volumes := c.Volumes()
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(volumes)), func(slot string) bool { return !codec.IsForeign(volumes[slot], c.VMID) })
 }
 
-// SlotOf is the drive that holds a volume, in force or pending; "" for none.
+// SlotOf returns the slot of the current or pending drive that uses a volume, or "" if there is
+// none.
 func (c *Config) SlotOf(volid string) string {
 	for _, values := range []map[string]string{c.Current, c.Pending} {
 		if slots := SlotsOf(values, volid); len(slots) > 0 {
@@ -302,7 +303,7 @@ func (c *Config) SlotOf(volid string) string {
 	return ""
 }
 
-// SlotsOf are the drives among some values that hold a volume, sorted.
+// SlotsOf returns the sorted slots of the drives in values that use a volume.
 func SlotsOf(values map[string]string, volid string) []string {
 	var slots []string
 	for _, key := range slices.Sorted(maps.Keys(values)) {

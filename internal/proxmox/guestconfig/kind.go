@@ -1,6 +1,6 @@
 package guestconfig
 
-// Kind is the kind of a guest, as PVE's paths name it.
+// Kind is the kind of a guest, as named in PVE's API paths.
 type Kind string
 
 // The kinds of guests.
@@ -9,7 +9,7 @@ const (
 	KindContainer Kind = "lxc"
 )
 
-// String is the kind in a sentence: VM, container.
+// String returns the kind's name for messages: "VM" or "container".
 func (k Kind) String() string {
 	if k == KindContainer {
 		return "container"
@@ -17,7 +17,7 @@ func (k Kind) String() string {
 	return "VM"
 }
 
-// Tool is PVE's command for guests of the kind.
+// Tool returns PVE's command-line tool for the kind.
 func (k Kind) Tool() string {
 	if k == KindContainer {
 		return "pct"

@@ -9,18 +9,18 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// slotCounts are how many numbered keys of each name PVE takes in a guest's
-// configuration: the last disk is scsi30.
+// slotCounts is the number of slots that PVE accepts for each key prefix. For example, the last
+// SCSI disk is scsi30.
 var slotCounts = map[string]int{
 	"scsi": 31, "virtio": 16, "sata": 6, "ide": 4, "efidisk": 1, "tpmstate": 1,
 	"net": 32, "ipconfig": 32, "serial": 4, "parallel": 3, "usb": 14, "hostpci": 16, "virtiofs": 10, "numa": 8,
 	"mp": 256, "dev": 256, "unused": 256,
 }
 
-// Slots are numbered keys, by the names before their numbers: "scsi" is scsi0 to scsi30.
+// Slots is a set of numbered keys, given by their prefixes: "scsi" means scsi0 to scsi30.
 type Slots []string
 
-// Slots that are asked for in more than one place.
+// Slot sets that are used in several places.
 var (
 	DiskSlots    = Slots{"scsi", "virtio", "sata", "ide"}
 	VolumeSlots  = append(Slots{"efidisk", "tpmstate"}, DiskSlots...)
@@ -29,21 +29,21 @@ var (
 	UnusedSlots  = Slots{"unused"}
 )
 
-// Has reports whether a configuration key is one of the slots. A newer PVE may have
-// more of them than this one takes.
+// Has reports whether a configuration key is one of the slots. It ignores the number's limit, which
+// a newer PVE may raise.
 func (s Slots) Has(key string) bool {
 	name := slotName(key)
 	return name != key && slices.Contains(s, name)
 }
 
-// Takes reports whether PVE takes a device at a slot.
+// Takes reports whether PVE accepts a device in a slot.
 func (s Slots) Takes(slot string) bool {
 	name := slotName(slot)
 	number, err := strconv.Atoi(slot[len(name):])
 	return err == nil && slices.Contains(s, name) && number < slotCounts[name] && slot == name+strconv.Itoa(number)
 }
 
-// String tells which slots PVE takes.
+// String describes the slots that PVE accepts.
 func (s Slots) String() string {
 	var all []string
 	for _, name := range s {
@@ -55,19 +55,19 @@ func (s Slots) String() string {
 	return strings.Join(all[:len(all)-1], ", ") + " or " + all[len(all)-1]
 }
 
-// slotName is what stands before a slot's number.
+// slotName returns a slot's prefix, without the number.
 func slotName(slot string) string { return strings.TrimRight(slot, "0123456789") }
 
-// Link is what a network device of either kind of guest is attached to.
+// Link describes the connection of a VM's or container's network device.
 type Link struct {
-	// MAC is in PVE's spelling; empty where the configuration names none.
+	// MAC is in PVE's format, and empty if the configuration has none.
 	MAC      string
 	Bridge   string
 	LinkDown bool
 }
 
-// ParseDevice reads a guest's network device; ok is false for every other slot
-// and for a value that cannot be read.
+// ParseDevice parses a guest's network device. ok is false for any other slot and for an invalid
+// value.
 func ParseDevice(kind Kind, slot, value string) (link Link, ok bool) {
 	if !NetworkSlots.Has(slot) {
 		return Link{}, false

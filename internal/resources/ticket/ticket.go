@@ -1,4 +1,4 @@
-// Package ticket has the ephemeral resource proxmox_ticket.
+// Package ticket implements the proxmox_ticket ephemeral resource.
 package ticket
 
 import (
@@ -27,7 +27,7 @@ type model struct {
 
 var _ ephemeral.EphemeralResourceWithConfigure = (*resource)(nil)
 
-// New returns the ephemeral resource proxmox_ticket.
+// New returns the proxmox_ticket ephemeral resource.
 func New() ephemeral.EphemeralResource {
 	return &resource{tfbase.EphemeralBase{Name: "ticket"}}
 }
@@ -58,7 +58,7 @@ func (r *resource) Schema(_ context.Context, _ ephemeral.SchemaRequest, resp *ep
 	}
 }
 
-// Open signs in.
+// Open logs in.
 func (r *resource) Open(ctx context.Context, req ephemeral.OpenRequest, resp *ephemeral.OpenResponse) {
 	m, client := tfbase.Begin[model](ctx, r.Data, req.Config, &resp.Diagnostics)
 	if client == nil {
