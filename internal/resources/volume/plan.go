@@ -216,7 +216,7 @@ func (r *Resource) checkUpdate(ctx context.Context, plan, state *model, holder p
 	}
 }
 
-// checkGrowth rejects shrinking a volume, and resizing it without the knowledge of a running guest.
+// checkGrowth rejects shrinking a volume, and resizing one that another running guest has open.
 func checkGrowth(ctx context.Context, client *proxmox.Client, v lifecycle.HeldVolume, plan, state *model, diags *diag.Diagnostics) {
 	here, real := path.Root("size_gib"), state.size()
 	// The holder's configuration does not reflect a resize through the VM that uses the volume.
