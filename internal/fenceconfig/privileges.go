@@ -12,9 +12,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// CheckPrivileges refuses a fence that the token certainly may not perform. What
-// HA wants is asked only of guests that it manages, and which these are is not
-// known yet.
+// CheckPrivileges rejects a fence for which the token certainly lacks a privilege. For a VM it
+// skips Sys.Audit, which is needed only if HA manages the VM, and that is not known yet.
 func (r Request) CheckPrivileges(ctx context.Context, client *proxmox.Client, diags *diag.Diagnostics) {
 	if r.Action.IsUnknown() {
 		return

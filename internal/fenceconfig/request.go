@@ -1,4 +1,4 @@
-// Package fenceconfig is what the resource and the actions that fence have in common.
+// Package fenceconfig contains the configuration shared by the fence resource and the fence action.
 package fenceconfig
 
 import (
@@ -18,7 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// Request is what to fence and on which conditions, as configurations write it.
+// Request is the configured fence target and conditions.
 type Request struct {
 	Action         types.String `tfsdk:"action"`
 	Node           types.String `tfsdk:"node"`
@@ -34,7 +34,7 @@ type Request struct {
 
 type precondition struct {
 	Replication *replication `tfsdk:"replication"`
-	// Quorum is what configurations of the first releases say. It is always so.
+	// Quorum is kept for configurations of the first releases. Quorum is always required.
 	Quorum types.Bool `tfsdk:"quorum"`
 }
 
@@ -43,19 +43,20 @@ type replication struct {
 	MaxLag types.String `tfsdk:"max_lag"`
 }
 
-// The timeouts where a configuration names none.
+// The default timeouts.
 const (
 	DefaultTimeout      = "10m"
 	DefaultGuestTimeout = "3m"
 )
 
-// Docs describe the attributes, by name.
+// Docs has the attribute descriptions, by name.
 var Docs = map[string]string{
 	"action": "The kind of fence: `vm.stop` stops a VM at once; `vm.link-down` disconnects network devices of a VM while it keeps running; `node.stop-guests` stops " +
 		"all VMs and containers of a node; `node.shutdown` does that and shuts the node down.",
-	"node":    "The node that the VM must be on, or the node to fence. A node cannot be fenced through its own API: use another node as `endpoint`.",
-	"vmid":    "The VMID, for the `vm.*` actions.",
-	"uid":     "The `uid` of the `proxmox_vm`, for one of the provider's own VMs. If set, the fence fails for a VM with another uid. If omitted, any VM of this provider is accepted.",
+	"node": "The node that the VM must be on, or the node to fence. A node cannot be fenced through its own API: use another node as `endpoint`.",
+	"vmid": "The VMID, for the `vm.*` actions.",
+	"uid": "The `uid` of the `proxmox_vm`, for a managed VM. If set, the fence fails for a VM with another uid. If omitted, any VM " +
+		"managed by this provider is accepted.",
 	"nics":    "The network devices to take down, such as `net0`.",
 	"foreign": "Whether to allow unmanaged guests: a VM whose VMID, or a node whose name, is listed in the provider's `fence_scope`. Fencing a node always requires it.",
 	"timeout": "The timeout for performing and verifying the fence, or for undoing it. Defaults to `" + DefaultTimeout + "`.",
@@ -70,7 +71,7 @@ var Docs = map[string]string{
 	"quorum":       "Has no effect: a fence always requires a node with quorum.",
 }
 
-// QuorumDeprecation says what to do with the attribute.
+// QuorumDeprecation is the deprecation message of the quorum attribute.
 const QuorumDeprecation = "A fence always requires a node with quorum. Remove quorum from the precondition: its value has no effect."
 
 // ActionNames validates the name of an action.
@@ -79,7 +80,7 @@ func ActionNames() validator.String {
 		string(fencing.StopGuests), string(fencing.Shutdown))
 }
 
-// Check refuses attributes that do not fit the action, before any call.
+// Check rejects attributes that do not apply to the action. It sends no request.
 func (r Request) Check(diags *diag.Diagnostics) {
 	if r.Action.IsUnknown() || r.Action.IsNull() {
 		return
@@ -87,11 +88,11 @@ func (r Request) Check(diags *diag.Diagnostics) {
 	action := fencing.Action(r.Action.ValueString())
 	wants := func(name string, value interface{ IsNull() bool }, wanted bool) {
 		if value.IsNull() == wanted {
-			verb := "needs"
+			verb := "requires"
 			if !wanted {
-				verb = "never takes"
+				verb = "does not accept"
 			}
-			diags.AddAttributeError(path.Root(name), "Attribute does not fit the action", fmt.Sprintf("%s %s %s.", action, verb, name))
+			diags.AddAttributeError(path.Root(name), "Invalid attributes for the fence action", fmt.Sprintf("%s %s %s.", action, verb, name))
 		}
 	}
 	wants("vmid", r.VMID, !action.OfNode())
@@ -101,7 +102,7 @@ func (r Request) Check(diags *diag.Diagnostics) {
 	}
 }
 
-// CheckScope refuses at plan what the provider's fence scope does not allow.
+// CheckScope rejects, at plan time, a target outside the provider's fence scope.
 func (r Request) CheckScope(scope proxmox.FenceScope, diags *diag.Diagnostics) {
 	action := fencing.Action(r.Action.ValueString())
 	if r.Action.IsUnknown() || r.Foreign.IsUnknown() || r.Node.IsUnknown() || r.VMID.IsUnknown() {
@@ -116,11 +117,11 @@ func (r Request) CheckScope(scope proxmox.FenceScope, diags *diag.Diagnostics) {
 			"List it in the provider block: fence_scope = { nodes = [%q] }. Nothing was stopped.", r.Node.ValueString()))
 	case !action.OfNode() && r.Foreign.ValueBool() && !slices.Contains(scope.VMIDs, int(r.VMID.ValueInt64())):
 		diags.AddAttributeError(path.Root("vmid"), "The VM is not in the fence scope", fmt.Sprintf(
-			"List it in the provider block: fence_scope = { vmids = [%d] }, or leave foreign out for a VM of the provider's own. Nothing was stopped.", r.VMID.ValueInt64()))
+			"List it in the provider block: fence_scope = { vmids = [%d] }, or omit foreign if the provider manages the VM. Nothing was stopped.", r.VMID.ValueInt64()))
 	}
 }
 
-// Fence is the request for the client. All values have to be known.
+// Fence converts the configuration to a [fencing.Request]. All values must be known.
 func (r Request) Fence(ctx context.Context, diags *diag.Diagnostics) fencing.Request {
 	f := fencing.Request{
 		Action: fencing.Action(r.Action.ValueString()), Node: r.Node.ValueString(), VMID: int(r.VMID.ValueInt64()), UID: r.UID.ValueString(),
@@ -141,13 +142,12 @@ func (r Request) Fence(ctx context.Context, diags *diag.Diagnostics) fencing.Req
 	return f
 }
 
-// Within bounds a context by the request's timeout.
+// Within returns a context limited by the request's timeout.
 func (r Request) Within(ctx context.Context) (bounded context.Context, cancel context.CancelFunc) {
 	return context.WithTimeout(ctx, Duration(r.Timeout, DefaultTimeout))
 }
 
-// Duration reads a duration that has passed its validator, or the one to take
-// where it is null.
+// Duration parses a validated duration, or otherwise if value is null.
 func Duration(value types.String, otherwise string) time.Duration {
 	text := value.ValueString()
 	if value.IsNull() {
@@ -157,17 +157,17 @@ func Duration(value types.String, otherwise string) time.Duration {
 	return duration
 }
 
-// Doing says what a fence does, in the infinitive.
+// Doing describes a fence as a verb phrase, for error summaries.
 func Doing(f fencing.Request) string {
 	switch f.Action {
 	case fencing.Stop:
 		return fmt.Sprintf("stop VM %d on node %s", f.VMID, f.Node)
 	case fencing.LinkDown:
-		return fmt.Sprintf("take %v of VM %d down", f.NICs, f.VMID)
+		return fmt.Sprintf("take down links %v of VM %d", f.NICs, f.VMID)
 	case fencing.StopGuests:
 		return "stop the guests of node " + f.Node
 	case fencing.Shutdown:
-		return "shut node " + f.Node + " down"
+		return "shut down node " + f.Node
 	}
 	return string(f.Action)
 }

@@ -9,8 +9,8 @@ import (
 	"terraform-provider-proxmox/internal/fencing"
 )
 
-// WarnWanted tells of the guests that HA wanted started: Proxmox VE has its
-// manager stop them, which leaves the state requested of it changed.
+// WarnWanted warns about the guests whose requested HA state was started. PVE has the HA manager
+// stop them, which changes that state.
 func WarnWanted(before fencing.Before, diags *diag.Diagnostics) {
 	wanted := before.WantedByHA()
 	if len(wanted) == 0 {

@@ -22,7 +22,7 @@ var (
 	durableVM   = Request{Action: Stop, Node: "pve2", VMID: 101, Foreign: true, RequireDurable: true}
 )
 
-// newBackupBench has VM 101 and container 102 running on pve2.
+// newBackupBench returns a bench with VM 101 and container 102 running on pve2.
 func newBackupBench(t *testing.T) *fenceBench {
 	t.Helper()
 
@@ -45,8 +45,8 @@ func (b *fenceBench) wantProof(t *testing.T, f Request, want State, reason strin
 	}
 }
 
-// TestFenceWaitsForStopModeBackup: what is fenced stays off when the backup has ended, and is
-// remembered as having run.
+// TestFenceWaitsForStopModeBackup checks that a fenced guest stays off after its backup ends, and
+// is recorded as having been running.
 func TestFenceWaitsForStopModeBackup(t *testing.T) {
 	t.Parallel()
 
@@ -77,7 +77,8 @@ func TestFenceWaitsForStopModeBackup(t *testing.T) {
 	}
 }
 
-// TestFenceTimesOutBeforeItStops: a node fence that the backup outlasts has stopped nothing.
+// TestFenceTimesOutBeforeItStops checks that a node fence that times out waiting for a backup has
+// stopped nothing.
 func TestFenceTimesOutBeforeItStops(t *testing.T) {
 	t.Parallel()
 
@@ -95,8 +96,8 @@ func TestFenceTimesOutBeforeItStops(t *testing.T) {
 	b.wantProof(t, durableVM, Lapsed, "VM 101 runs")
 }
 
-// TestProofForeseesRestart: a guest that a backup has only stopped for a while is not fenced. The
-// job's log has more than one page.
+// TestProofForeseesRestart checks that a guest that a backup stopped only temporarily does not
+// count as fenced. The job's log has more than one page.
 func TestProofForeseesRestart(t *testing.T) {
 	t.Parallel()
 
@@ -119,7 +120,8 @@ func TestProofForeseesRestart(t *testing.T) {
 	}
 }
 
-// TestNightlyBackupKeepsFence: the backup of fenced guests starts QEMU, and no guest.
+// TestNightlyBackupKeepsFence checks that backing up fenced guests, which starts QEMU but no guest,
+// keeps the fence.
 func TestNightlyBackupKeepsFence(t *testing.T) {
 	t.Parallel()
 
@@ -140,7 +142,7 @@ func TestNightlyBackupKeepsFence(t *testing.T) {
 	}
 }
 
-// TestLockWithoutTaskIsNoProof: nobody can tell whether the operation will start the guest.
+// TestLockWithoutTaskIsNoProof covers a lock whose operation may or may not start the guest.
 func TestLockWithoutTaskIsNoProof(t *testing.T) {
 	t.Parallel()
 

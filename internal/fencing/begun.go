@@ -8,11 +8,11 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// begunTimeout is how long is looked for what a failed fence has stopped.
+// begunTimeout limits the check of what a failed fence has stopped.
 const begunTimeout = 30 * time.Second
 
-// begun adds to the error of a fence what is stopped by now. It looks even when
-// the context has ended, which may be why the fence failed.
+// begun adds what has been stopped so far to a fence's error. It checks even if the context has
+// ended, which may be why the fence failed.
 func begun(ctx context.Context, c *proxmox.Client, f Request, before Before, err error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), begunTimeout)
 	defer cancel()
@@ -21,7 +21,7 @@ func begun(ctx context.Context, c *proxmox.Client, f Request, before Before, err
 	return e
 }
 
-// taken names what a fence has stopped, or taken down, by now.
+// taken lists the guests or links that a fence has stopped or taken down so far.
 func taken(ctx context.Context, c *proxmox.Client, f Request, before Before) ([]string, error) {
 	switch {
 	case f.Action.OfNode():
@@ -61,10 +61,10 @@ func takenLinks(ctx context.Context, c *proxmox.Client, f Request, before Before
 	return taken, nil
 }
 
-// tellWanted tells which guests HA wants started: its manager is asked to stop
-// them, and keeps them so.
+// tellWanted reports the guests whose requested HA state is started. The manager is asked to stop
+// them, and keeps them stopped.
 func (f Request) tellWanted(before Before) {
 	for _, g := range before.WantedByHA() {
-		f.tell("HA wants %s started, and is asked to stop it", g)
+		f.tell("%s has the requested HA state started; asking HA to stop it", g)
 	}
 }

@@ -16,7 +16,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// fault has calls answered by something else, from now on.
+// fault injects a fault, by default for all matching requests from now on.
 func (b *fenceBench) fault(t *testing.T, f pvelab.Fault) {
 	t.Helper()
 	if f.Times == 0 {
@@ -26,12 +26,12 @@ func (b *fenceBench) fault(t *testing.T, f pvelab.Fault) {
 	pvetest.NoError(t, err)
 }
 
-// broken is an answer that says nothing about anybody's rights, and does not pass.
+// broken returns a fault that is neither a permission error nor transient.
 func broken(method, path string) pvelab.Fault {
 	return pvelab.Fault{Method: method, Path: path, Status: http.StatusInternalServerError, Text: "something broke"}
 }
 
-// TestFenceNodeCannotAsk: where a check cannot be made, nothing is stopped.
+// TestFenceNodeCannotAsk checks that nothing is stopped if a check cannot be run.
 func TestFenceNodeCannotAsk(t *testing.T) {
 	t.Parallel()
 
@@ -62,8 +62,8 @@ func TestFenceNodeCannotAsk(t *testing.T) {
 	}
 }
 
-// TestFenceNodeOfOneThatLeft: a guest that leaves the node while it is read does
-// not start with it.
+// TestFenceNodeOfOneThatLeft checks that the onboot setting of a guest that leaves the node while
+// being read is ignored.
 func TestFenceNodeOfOneThatLeft(t *testing.T) {
 	t.Parallel()
 
@@ -78,8 +78,8 @@ func TestFenceNodeOfOneThatLeft(t *testing.T) {
 	}
 }
 
-// TestFenceNodeHalfDone: of two guests one cannot be stopped. The error tells
-// which, why, and that the other one is.
+// TestFenceNodeHalfDone has one of two guests fail to stop. The error must say which one, why, and
+// that the other is stopped.
 func TestFenceNodeHalfDone(t *testing.T) {
 	t.Parallel()
 
@@ -94,7 +94,7 @@ func TestFenceNodeHalfDone(t *testing.T) {
 	f.Progress = func(line string) {
 		if strings.HasPrefix(line, "VM 102") {
 			if tries++; tries == 2 {
-				cancel() // By then all have been asked once.
+				cancel() // By now, every stop has been requested once.
 			}
 		}
 	}
@@ -115,7 +115,7 @@ func TestFenceNodeHalfDone(t *testing.T) {
 	if status, err := b.client.Cluster.Status(t.Context()); err != nil || !online(status, "pve2") {
 		t.Errorf("the node was shut down with a guest that runs: %v", err)
 	}
-	// What was stopped, and nothing else, is started again.
+	// Only the guest that was stopped is restarted.
 	var told []string
 	f.Progress = func(line string) { told = append(told, line) }
 	if left := b.unfence(t, f, before); len(left) > 0 || !slices.Equal(told, []string{`starting VM 101 "VM 101"`}) {
@@ -123,12 +123,12 @@ func TestFenceNodeHalfDone(t *testing.T) {
 	}
 }
 
-// TestFenceNodeFails has calls fail after the first stop.
+// TestFenceNodeFails makes requests fail after the first stop.
 func TestFenceNodeFails(t *testing.T) {
 	t.Parallel()
 
-	// The guests and HA's wishes are read once before anything is stopped, and HA's status
-	// once more for the quorum.
+	// The guests and the requested HA states are read once before anything is stopped, and the HA
+	// status once more for quorum.
 	const ha = "/cluster/ha/status/current"
 	skip := map[string]int{ha: 1}
 	later := func(path string) pvelab.Fault {
@@ -140,7 +140,7 @@ func TestFenceNodeFails(t *testing.T) {
 	for name, test := range map[string]struct {
 		action Action
 		fault  pvelab.Fault
-		// says is empty where the fence goes on.
+		// says is the expected error text, or "" if the fence continues.
 		says string
 	}{
 		"the guests cannot be listed": {StopGuests, later("/nodes/pve2/qemu"), "not any more"},
@@ -169,7 +169,7 @@ func TestFenceNodeFails(t *testing.T) {
 	}
 }
 
-// pollClock tells when a fence has looked in vain, and pauses.
+// pollClock calls a hook when a fence sleeps between polls.
 type pollClock struct {
 	proxmox.SystemClock
 	atPause func()
@@ -182,8 +182,8 @@ func (c *pollClock) Sleep(ctx context.Context, d time.Duration) error {
 	return c.SystemClock.Sleep(ctx, d)
 }
 
-// TestFenceNodeStaysOn: a node that was asked to shut down and does not leave the
-// cluster, or that nobody tells of.
+// TestFenceNodeStaysOn covers a node that stays online after the shutdown request, or whose status
+// cannot be read.
 func TestFenceNodeStaysOn(t *testing.T) {
 	t.Parallel()
 
@@ -209,7 +209,7 @@ func TestFenceNodeStaysOn(t *testing.T) {
 	}
 }
 
-// TestProveNodeFails: a proof that could not be made is an error.
+// TestProveNodeFails checks that a failed read during verification is an error.
 func TestProveNodeFails(t *testing.T) {
 	t.Parallel()
 
@@ -233,7 +233,7 @@ func TestProveNodeFails(t *testing.T) {
 	wantState(t, proof, Fenced)
 }
 
-// TestUnfenceNodeFails: guests that cannot be listed are not started.
+// TestUnfenceNodeFails checks that guests that cannot be listed are not started.
 func TestUnfenceNodeFails(t *testing.T) {
 	t.Parallel()
 

@@ -1,6 +1,6 @@
-// Package fencing keeps guests from running or from talking: it stops VMs or all guests of
-// a node, takes links down, shuts nodes down, proves that a fence holds, and brings back
-// what one took. What cannot be proven is never said to hold.
+// Package fencing stops guests from running or from communicating. It stops a VM or all guests of a
+// node, takes links down, shuts nodes down, verifies that a fence holds, and undoes a fence. A
+// fence that cannot be verified is never reported as holding.
 package fencing
 
 import (
@@ -29,33 +29,34 @@ const (
 	Shutdown Action = "node.shutdown"
 )
 
-// OfNode reports whether the action is about a whole node.
+// OfNode reports whether the action applies to a whole node.
 func (a Action) OfNode() bool { return a == StopGuests || a == Shutdown }
 
-// Request says what to fence and on which conditions.
+// Request describes what to fence and under which conditions.
 type Request struct {
 	Action Action
-	// Node is where the VM has to be, or the node to fence.
+	// Node is the node that the VM must be on, or the node to fence.
 	Node string
-	// VMID is the VM; UID is its marker's, "" for whatever marker it carries.
+	// VMID identifies the VM. UID is the UID that its marker must have, or "" to accept any marker.
 	VMID int
 	UID  string
 	// NICs are the slots to take down.
 	NICs []string
-	// Foreign allows a guest without our marker, or outside the range, when it is
-	// in the fence scope. Nodes always take it.
+	// Foreign allows a guest without our marker, or outside the range, if it is in the fence scope.
+	// Node actions always require it.
 	Foreign bool
-	// GuestTimeout is how long each guest of a node may take to shut down before
-	// the plug is pulled.
+	// GuestTimeout is how long each guest of a node may take to shut down before it is
+	// force-stopped.
 	GuestTimeout time.Duration
-	// RequireDurable refuses a fence that would not outlast a restart.
+	// RequireDurable rejects a fence that would not survive a restart.
 	RequireDurable bool
 	Precondition   Precondition
-	// Progress receives what happens, a line each and one at a time. It may be nil.
+	// Progress receives status messages, and is never called concurrently. It may be nil.
 	Progress func(line string)
 }
 
-// inTurn has Progress called by one guest of a node at a time.
+// inTurn returns the request with its Progress calls serialized, because a node's guests are
+// handled concurrently.
 func (f Request) inTurn() Request {
 	if f.Progress == nil {
 		return f
@@ -70,10 +71,9 @@ func (f Request) inTurn() Request {
 	return f
 }
 
-// Precondition is what has to hold before anything is stopped.
+// Precondition must be met before anything is stopped.
 type Precondition struct {
-	// Job names a replication job whose replica has to be no older than MaxLag;
-	// "" asks for none.
+	// Job is a replication job whose replica must be no older than MaxLag, or "" for no such check.
 	Job    string
 	MaxLag time.Duration
 }
@@ -84,27 +84,27 @@ func (f Request) tell(format string, a ...any) {
 	}
 }
 
-// guest is the VM that is fenced.
+// guest returns the fenced VM.
 func (f Request) guest() proxmox.Guest {
 	return proxmox.Guest{Kind: guestconfig.KindVM, VMID: f.VMID, Node: f.Node, UID: f.UID}
 }
 
-// State is how a fence stands.
+// State is the state of a fence.
 type State string
 
-// The states. A fence is never said to hold where it cannot be proven.
+// The states. A fence that cannot be verified is never reported as holding.
 const (
-	// Fenced is proven, and outlasts a restart of the node and of HA.
+	// Fenced is verified, and survives a restart of the node and of HA.
 	Fenced State = "fenced"
-	// Transient is proven just now, and something would undo it.
+	// Transient is verified now, but something could undo it.
 	Transient State = "transient"
-	// Unknown cannot be proven: nobody could be asked.
+	// Unknown cannot be verified, because the target could not be queried.
 	Unknown State = "unknown"
-	// Lapsed does not hold any more.
+	// Lapsed no longer holds.
 	Lapsed State = "lapsed"
 )
 
-// The checks of a fence, by the names that proofs and refusals tell.
+// The names of a fence's checks, as used in proofs and rejections.
 const (
 	CheckScope       = "scope"
 	CheckKind        = "kind"
@@ -118,12 +118,12 @@ const (
 	CheckLinks       = "links-down"
 )
 
-// Proof is what was found about a fence.
+// Proof is the result of verifying a fence.
 type Proof struct {
 	State State
-	// Reasons say why it is not simply fenced.
+	// Reasons explain why the state is not Fenced.
 	Reasons []string
-	// Checks tell which checks passed.
+	// Checks records whether each check passed.
 	Checks map[string]bool
 	At     time.Time
 }
@@ -132,8 +132,7 @@ func newProof(c *proxmox.Client) *Proof {
 	return &Proof{State: Fenced, Checks: map[string]bool{}, At: c.Clock.Now()}
 }
 
-// check notes a check. One that failed makes the proof what it says, unless it is
-// worse already.
+// check records a check. A failed check sets the state to otherwise, unless it is already worse.
 func (p *Proof) check(name string, passed bool, otherwise State, format string, a ...any) {
 	if held, seen := p.Checks[name]; !seen || held {
 		p.Checks[name] = passed
@@ -149,9 +148,9 @@ func (p *Proof) check(name string, passed bool, otherwise State, format string, 
 
 var severity = map[State]int{Fenced: 0, Transient: 1, Unknown: 2, Lapsed: 3}
 
-// Before is what unfencing brings back.
+// Before is the state that unfencing restores.
 type Before struct {
-	// Guests ran before, or HA wanted them to.
+	// Guests were running before, or had the requested HA state started.
 	Guests []Guest `json:"guests,omitempty"`
 	// LinksUp are the network devices that were up.
 	LinksUp []string `json:"links_up,omitempty"`
@@ -161,26 +160,25 @@ type Before struct {
 type Guest struct {
 	Kind guestconfig.Kind `json:"kind"`
 	VMID int              `json:"vmid"`
-	// HA is the state that HA was asked for, "" where HA did not manage it or could
-	// not be asked.
+	// HA is the requested HA state, or "" if HA did not manage the guest or could not be read.
 	HA string `json:"ha,omitempty"`
 }
 
 func (g Guest) String() string { return proxmox.NameGuest(g.Kind, g.VMID, "", "") }
 
-// IsEmpty reports whether there is nothing to bring back.
+// IsEmpty reports whether there is nothing to restore.
 func (b Before) IsEmpty() bool { return len(b.Guests) == 0 && len(b.LinksUp) == 0 }
 
-// WantedByHA are the guests that HA was asked to have started. Its manager keeps
-// them stopped now, until they are started again.
+// WantedByHA returns the guests whose requested HA state was started. The manager now keeps them
+// stopped until they are started again.
 func (b Before) WantedByHA() []Guest {
 	return slices.DeleteFunc(slices.Clone(b.Guests), func(g Guest) bool { return !g.wantedByHA() })
 }
 
 func (g Guest) wantedByHA() bool { return proxmox.HAResource{Requested: g.HA}.WantsUp() }
 
-// With is what two fences of the same target took, one after the other: what the
-// later one found stopped had run before the earlier one.
+// With merges the records of two consecutive fences of the same target. A guest that the later one
+// found stopped may have been running before the earlier one.
 func (b Before) With(later Before) Before {
 	all := Before{Guests: slices.Clone(b.Guests), LinksUp: slices.Clone(b.LinksUp)}
 	for _, guest := range later.Guests {
@@ -204,16 +202,15 @@ func refusedBy(check string, err error, format string, a ...any) error {
 	return &proxmox.FenceRefusal{Check: check, Reason: fmt.Sprintf(format, a...), Err: err}
 }
 
-// UnprovenError says that what was begun could not be brought to its end in
-// time.
+// UnprovenError reports that a fence was started but could not be verified in time.
 type UnprovenError struct {
-	// Left says what is not as it should be.
+	// Left lists the conditions that are still unmet.
 	Left []string
 	Err  error
 }
 
 func (e *UnprovenError) Error() string {
-	text := "the fence could not be proven: " + strings.Join(e.Left, "; ")
+	text := "the fence could not be verified: " + strings.Join(e.Left, "; ")
 	if e.Err != nil {
 		text += ": " + e.Err.Error()
 	}
@@ -222,32 +219,32 @@ func (e *UnprovenError) Error() string {
 
 func (e *UnprovenError) Unwrap() error { return e.Err }
 
-// BegunError says that a fence failed when it had begun.
+// BegunError reports that a fence failed partway.
 type BegunError struct {
-	// Taken names what is stopped, or down, by now. It stays so.
+	// Taken lists the guests and links that are stopped or down so far. They stay that way.
 	Taken []string
-	// Unread says why that could not be read.
+	// Unread is the error from determining Taken, if any.
 	Unread error
 	Err    error
 }
 
 func (e *BegunError) Error() string { return e.Err.Error() + "; " + e.Outcome() }
 
-// Outcome says what the fence has done.
+// Outcome describes what the fence has done so far.
 func (e *BegunError) Outcome() string {
 	switch {
 	case e.Unread != nil:
-		return "cannot read what it has stopped so far: " + e.Unread.Error()
+		return "cannot determine what the fence has stopped so far: " + e.Unread.Error()
 	case len(e.Taken) == 0:
-		return "nothing is stopped by now"
+		return "nothing has been stopped so far"
 	}
-	return "stopped by now, and left so: " + strings.Join(e.Taken, ", ")
+	return "already stopped or disconnected, and not restored: " + strings.Join(e.Taken, ", ")
 }
 
 func (e *BegunError) Unwrap() error { return e.Err }
 
-// ran reports whether a guest is to be started again after a fence: what HA
-// manages is as HA wants it, whether it was just on its way there or not.
+// ran reports whether unfencing should start a guest. For an HA-managed guest, the requested state
+// decides, whether or not the guest had reached it.
 func ran(r proxmox.HAResource, running bool) bool {
 	if r.Requested == "" || r.Requested == proxmox.HAIgnored {
 		return running

@@ -22,8 +22,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// fenceBench is a lab with a client whose range is 20000-20099, and whose fence
-// scope are VM 101 and the node pve2.
+// fenceBench is a lab and a client with the range 20000-20099 and a fence scope of VM 101 and node
+// pve2.
 type fenceBench struct {
 	*pvelab.Lab
 
@@ -56,10 +56,10 @@ func newFenceBench(t *testing.T, version string, change ...func(*proxmox.Options
 	return b
 }
 
-// swiftly has the client's waits pass a hundred times as fast.
+// swiftly makes the client's waits a hundred times shorter.
 func swiftly(o *proxmox.Options) { o.Clock = pvetest.NewSwiftClock() }
 
-// vm makes a VM by hand, running.
+// vm creates and starts a VM behind the client's back.
 func (b *fenceBench) vm(t *testing.T, node string, vmid int, params byhand.Params) {
 	t.Helper()
 
@@ -74,7 +74,7 @@ func (b *fenceBench) unfence(t *testing.T, f Request, before Before) (left []str
 	return left
 }
 
-// ours is a description with a marker.
+// ours returns a description with a marker.
 func ours(vmid int) string { return codec.Marker{UID: pvetest.UIDA, VMID: vmid}.String() }
 
 func (b *fenceBench) call(t *testing.T, method, path string, params byhand.Params) {
@@ -89,7 +89,7 @@ func (b *fenceBench) status(t *testing.T, node string, vmid int) proxmox.GuestSt
 	return status
 }
 
-// managed waits until HA has taken a VM in.
+// managed adds a guest to HA and waits until it reaches state.
 func (b *fenceBench) managed(t *testing.T, sid, requested, state string) {
 	t.Helper()
 
@@ -132,7 +132,7 @@ func TestFenceStop(t *testing.T) {
 			name    string
 			foreign bool
 			params  byhand.Params
-			// ha is the requested state, "" for none.
+			// ha is the requested HA state, or "" for none.
 			ha      string
 			state   State
 			reasons []string
@@ -216,8 +216,8 @@ func TestFenceLinks(t *testing.T) {
 	})
 }
 
-// TestFenceLapses holds that a fence which somebody undoes is not said to hold,
-// and that a VM which nobody can ask is unknown.
+// TestFenceLapses checks that an undone fence is reported as lapsed, and an unreachable VM as
+// unknown.
 func TestFenceLapses(t *testing.T) {
 	t.Parallel()
 
@@ -240,7 +240,7 @@ func TestFenceLapses(t *testing.T) {
 		proof, err = Prove(t.Context(), b.client, f)
 		pvetest.NoError(t, err)
 		wantState(t, proof, Lapsed, "runs on pve2", "HA wants VM 101 started")
-		b.Faults().HangHA(true) // Or it recovers the VM on another node before the proof.
+		b.Faults().HangHA(true) // Otherwise HA recovers the VM on another node before the verification.
 		pvetest.NoError(t, b.Faults().NodeOffline("pve2"))
 		proof, err = Prove(t.Context(), b.client, f)
 		pvetest.NoError(t, err)
@@ -248,8 +248,8 @@ func TestFenceLapses(t *testing.T) {
 	})
 }
 
-// TestUnfenceAwaitsNode has a VM's node come back while unfencing waits for it,
-// and stay away beyond the deadline.
+// TestUnfenceAwaitsNode covers a node that comes back while unfencing waits, and one that stays
+// offline past the deadline.
 func TestUnfenceAwaitsNode(t *testing.T) {
 	t.Parallel()
 
@@ -282,11 +282,11 @@ func TestUnfenceAwaitsNode(t *testing.T) {
 	})
 }
 
-// proves holds the state of a fence, and the calls that it takes to prove it.
+// proves checks a fence's state and the requests needed to verify it.
 func (b *fenceBench) proves(t *testing.T, f Request, state State, calls map[string]int) {
 	t.Helper()
 
-	// Each proof begins with the membership of the node that answers.
+	// Each verification first checks the responding node's cluster membership.
 	calls = maps.Clone(calls)
 	calls["GET /cluster/status"]++
 	calls["GET /cluster/ha/status/current"]++
@@ -301,8 +301,8 @@ func (b *fenceBench) proves(t *testing.T, f Request, state State, calls map[stri
 	}
 }
 
-// TestFenceCalls holds what proving the fence of a VM takes: a list of all VMs
-// would tell no more than its own status.
+// TestFenceCalls checks the requests needed to verify a VM fence. Listing all VMs would add nothing
+// to the VM's own status.
 func TestFenceCalls(t *testing.T) {
 	t.Parallel()
 
@@ -319,9 +319,9 @@ func TestFenceCalls(t *testing.T) {
 	})
 }
 
-// TestUnfenceAsksHAAgain has a stop that HA was asked for before undo the start:
-// its manager hung, and takes the one for newer than the other. Where the stop has
-// not come yet, the guest still runs when it is to be brought back.
+// TestUnfenceAsksHAAgain has an earlier stop request override the start, because the hung HA
+// manager treats it as the newer one. If the stop has not happened yet, the guest is still running
+// when it is unfenced.
 func TestUnfenceAsksHAAgain(t *testing.T) {
 	t.Parallel()
 
@@ -334,10 +334,10 @@ func TestUnfenceAsksHAAgain(t *testing.T) {
 			b.managed(t, "vm:101", "started", "started")
 			b.Faults().HangHA(true)
 			before := b.begun(t, f)
-			f.Progress = func(string) { b.Faults().HangHA(false) } // It tells of the start first.
+			f.Progress = func(string) { b.Faults().HangHA(false) } // The first message announces the start.
 			b.unfence(t, f, before)
 			b.Faults().HangHA(false)
-			_ = pvetest.NewSwiftClock().Sleep(t.Context(), haSettled) // What HA was asked for has shown by then.
+			_ = pvetest.NewSwiftClock().Sleep(t.Context(), haSettled) // By then, all HA requests have taken effect.
 			b.settled(t, "vm:101", "started")
 			if !b.status(t, "pve2", 101).Running() {
 				t.Errorf("after %s it does not run", f.Action)
@@ -346,7 +346,7 @@ func TestUnfenceAsksHAAgain(t *testing.T) {
 	})
 }
 
-// begun gives a fence up that HA, which hangs, was asked for.
+// begun starts a fence while HA hangs, and cancels it after the stop request.
 func (b *fenceBench) begun(t *testing.T, f Request) Before {
 	t.Helper()
 
@@ -359,7 +359,7 @@ func (b *fenceBench) begun(t *testing.T, f Request) Before {
 			switch {
 			case asked == 0 && changes(count.Requests):
 				asked = count.Total
-			case asked > 0 && count.Total > asked+10: // It waits for HA by now.
+			case asked > 0 && count.Total > asked+10: // It is waiting for HA by now.
 				cancel()
 			}
 		}
@@ -372,7 +372,7 @@ func (b *fenceBench) begun(t *testing.T, f Request) Before {
 	return before
 }
 
-// changes reports whether one of the requests may have changed something.
+// changes reports whether any of the requests may have changed something.
 func changes(requests map[string]int) bool {
 	for call := range requests {
 		if !strings.HasPrefix(call, "GET ") {
@@ -382,8 +382,8 @@ func changes(requests map[string]int) bool {
 	return false
 }
 
-// both makes running guests on pve2, VMs with even ids and containers; the last one
-// starts with its node.
+// both creates running guests on pve2: VMs with even VMIDs, containers with odd ones. The last has
+// onboot enabled.
 func (b *fenceBench) both(t *testing.T, first, count int) {
 	t.Helper()
 
@@ -411,8 +411,8 @@ func (b *fenceBench) both(t *testing.T, first, count int) {
 	all.Wait()
 }
 
-// TestFenceNode stops sixty guests of both kinds: one ignores shutdowns, one HA
-// wants started, one starts with its node.
+// TestFenceNode stops sixty guests of both kinds. One ignores shutdowns, one has the requested HA
+// state started, and one has onboot enabled.
 func TestFenceNode(t *testing.T) {
 	t.Parallel()
 
@@ -439,8 +439,8 @@ func TestFenceNode(t *testing.T) {
 		if wanted := before.WantedByHA(); len(wanted) != 1 || wanted[0].VMID != 301 {
 			t.Errorf("wanted by HA: %v", wanted)
 		}
-		// What the token may do was asked with the fence. PVE tells in each guest's own
-		// configuration alone what starts on boot.
+		// The token's permissions were already read by the fence. PVE exposes onboot only in each
+		// guest's configuration.
 		b.proves(t, f, Transient, map[string]int{
 			"GET /nodes/{node}/tasks": 1, "GET /cluster/ha/status/current": 1,
 			"GET /nodes/{node}/qemu": 1, "GET /nodes/{node}/lxc": 1,
@@ -451,7 +451,7 @@ func TestFenceNode(t *testing.T) {
 		if up := running(list); len(up) > 0 || len(list) != guests {
 			t.Errorf("of %d run: %v", len(list), up)
 		}
-		// A lapse needs no more than the lists.
+		// The lists are enough to detect a lapse.
 		pvetest.NoError(t, b.admin.Task(t.Context(), http.MethodPost, pvetest.VMPath("pve2", 302, "status", "start"), nil))
 		b.proves(t, f, Lapsed, map[string]int{
 			"GET /nodes/{node}/tasks": 1, "GET /cluster/ha/status/current": 1, "GET /nodes/{node}/qemu": 1, "GET /nodes/{node}/lxc": 1,
@@ -465,7 +465,7 @@ func TestFenceNode(t *testing.T) {
 		left := b.unfence(t, f, before)
 		list, err = nodeGuests(t.Context(), b.client, "pve2")
 		pvetest.NoError(t, err)
-		// HA may have recovered its own container on another node.
+		// HA may have recovered its container on another node.
 		if up := running(list); len(up)+len(left) != guests || len(left) > 1 || len(left) == 1 && !strings.Contains(left[0], "container 301") {
 			t.Errorf("%d run after unfencing, left out: %v", len(up), left)
 		}

@@ -13,19 +13,17 @@ import (
 )
 
 const (
-	// fencePoll is how often a fence looks whether it holds yet.
+	// fencePoll is the interval between checks of whether a fence holds yet.
 	fencePoll = time.Second
-	// haSettled is when what the manager was asked for before has taken effect: it
-	// looks every ten seconds.
+	// haSettled is how long an earlier request to the HA manager can take to have an effect. The
+	// manager runs every ten seconds.
 	haSettled = 25 * time.Second
 )
 
-// Fence performs a fence and proves it. What is refused is refused before
-// anything is stopped; what fails later is a
-// [*BegunError] that tells what is stopped by now, around a
-// [*UnprovenError] where it could not be proven in time. It goes on as long
-// as the context lives. What it returns to bring back is complete even beside an
-// error, and empty beside a refusal.
+// Fence performs and verifies a fence, running until the context ends. All rejections happen before
+// anything is stopped. A later failure is a [*BegunError] that lists what has been stopped,
+// wrapping an [*UnprovenError] if the fence could not be verified in time. The returned Before is
+// complete even on error, and empty after a rejection.
 func Fence(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before, error) {
 	proof, before, err := fence(ctx, c, f.inTurn())
 	if err == nil {
@@ -37,8 +35,8 @@ func Fence(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before, er
 	return proof, before, err
 }
 
-// satisfied is nil for a proof that the fence asked for. A node that was shut down
-// can only be unknown.
+// satisfied returns nil if the proof meets the request. For a node that was shut down, Unknown is
+// the only possible state.
 func (f Request) satisfied(proof Proof) error {
 	unproven := proof.State == Lapsed ||
 		proof.State == Unknown && f.Action != Shutdown ||
@@ -51,7 +49,7 @@ func (f Request) satisfied(proof Proof) error {
 
 func fence(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before, error) {
 	if err := c.CheckQuorum(ctx); err != nil {
-		return Proof{}, Before{}, refusedBy(CheckQuorum, err, "nothing could be proven")
+		return Proof{}, Before{}, refusedBy(CheckQuorum, err, "the fence cannot be verified without quorum")
 	}
 	switch f.Action {
 	case Stop:
@@ -61,10 +59,10 @@ func fence(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before, er
 	case StopGuests, Shutdown:
 		return fenceNode(ctx, c, f)
 	}
-	return Proof{}, Before{}, fmt.Errorf("no such fence: %q", f.Action)
+	return Proof{}, Before{}, fmt.Errorf("unknown fence action %q", f.Action)
 }
 
-// Prove proves a fence again, and changes nothing.
+// Prove verifies a fence again without changing anything.
 func Prove(ctx context.Context, c *proxmox.Client, f Request) (Proof, error) {
 	switch f.Action {
 	case Stop:
@@ -74,10 +72,10 @@ func Prove(ctx context.Context, c *proxmox.Client, f Request) (Proof, error) {
 	case StopGuests, Shutdown:
 		return proveNode(ctx, c, f)
 	}
-	return Proof{}, fmt.Errorf("no such fence: %q", f.Action)
+	return Proof{}, fmt.Errorf("unknown fence action %q", f.Action)
 }
 
-// admit makes the checks that every fence of a VM has in common.
+// admit runs the checks common to all VM fences.
 func admit(ctx context.Context, c *proxmox.Client, f Request) (proxmox.PowerPermission, error) {
 	permit, err := c.Gate.Power(ctx, f.guest(), f.Foreign)
 	if err != nil {
@@ -86,7 +84,7 @@ func admit(ctx context.Context, c *proxmox.Client, f Request) (proxmox.PowerPerm
 	config := permit.Config()
 	switch {
 	case config.Template():
-		return permit, refuse(CheckKind, "%s is a template, which never runs", f.guest())
+		return permit, refuse(CheckKind, "%s is a template, and templates cannot run", f.guest())
 	case config.Node != f.Node:
 		return permit, refuse(proxmox.CheckNode, "VM %d is on node %s, not on %s", f.VMID, config.Node, f.Node)
 	case config.Lock() != "" && (f.Action != Stop || !proxmox.IsOperationLock(config.Lock())):
@@ -96,10 +94,10 @@ func admit(ctx context.Context, c *proxmox.Client, f Request) (proxmox.PowerPerm
 }
 
 func refuseLocked(f Request, lock string) error {
-	return refusedBy(CheckLock, &proxmox.LockedError{Kind: guestconfig.KindVM, VMID: f.VMID, Node: f.Node, Lock: lock}, "another operation holds VM %d", f.VMID)
+	return refusedBy(CheckLock, &proxmox.LockedError{Kind: guestconfig.KindVM, VMID: f.VMID, Node: f.Node, Lock: lock}, "another operation has locked VM %d", f.VMID)
 }
 
-// checkPrecondition refuses where a condition does not hold or cannot be told.
+// checkPrecondition rejects the fence if a precondition is unmet or cannot be checked.
 func checkPrecondition(ctx context.Context, c *proxmox.Client, p Precondition) error {
 	if p.Job == "" {
 		return nil
@@ -109,7 +107,7 @@ func checkPrecondition(ctx context.Context, c *proxmox.Client, p Precondition) e
 	case err != nil:
 		return refusedBy(CheckReplication, err, "cannot determine the age of the replica of job %s", p.Job)
 	case !found:
-		return refuse(CheckReplication, "there is no replication job %s, or the token may not see it (VM.Audit on its guest)", p.Job)
+		return refuse(CheckReplication, "there is no replication job %s, or the token cannot see it (that requires VM.Audit on its guest)", p.Job)
 	}
 	now, err := c.Replication.Now(ctx, job.Source)
 	if err != nil {
@@ -121,9 +119,8 @@ func checkPrecondition(ctx context.Context, c *proxmox.Client, p Precondition) e
 	return nil
 }
 
-// fenceStop stops a VM. Where HA manages it, PVE's stop is only a request: the
-// manager stops the VM and sets its own requested state to stopped, so that both
-// are waited for.
+// fenceStop stops a VM. For an HA-managed VM, PVE's stop is only a request: the manager stops the
+// VM and sets its requested state to stopped, and fenceStop waits for both.
 func fenceStop(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before, error) {
 	permit, err := admit(ctx, c, f)
 	if err != nil {
@@ -144,7 +141,7 @@ func fenceStop(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before
 	return proof, before, err
 }
 
-// beforeStop notes what runs, and makes the checks that only a stop needs.
+// beforeStop records whether the VM is running, and runs the checks specific to a stop.
 func beforeStop(ctx context.Context, c *proxmox.Client, f Request, config *guestconfig.Config, a proxmox.Activity) (Before, error) {
 	status := a.Status
 	ha, err := haOf(ctx, c, status, guestconfig.KindVM)
@@ -153,9 +150,10 @@ func beforeStop(ctx context.Context, c *proxmox.Client, f Request, config *guest
 	}
 	switch {
 	case ha.State == proxmox.HAError || status.HA.State == proxmox.HAError:
-		return Before{}, refuse(CheckHA, "VM %d is in HA's error state, in which PVE refuses every request; disable it in HA and correct it first", f.VMID)
+		return Before{}, refuse(CheckHA, "VM %d is in the HA state \"error\", in which Proxmox VE rejects every request; set its HA state "+
+			"to disabled and fix the cause first", f.VMID)
 	case f.RequireDurable && startsOnBoot(config):
-		return Before{}, refuse(CheckOnBoot, "VM %d has onboot set and would start again with its node, but the fence is to be durable", f.VMID)
+		return Before{}, refuse(CheckOnBoot, "require_durable is set, but VM %d has onboot enabled and would start again when its node boots", f.VMID)
 	}
 	var before Before
 	if ran(ha, a.Power != proxmox.StatusStopped) {
@@ -165,8 +163,8 @@ func beforeStop(ctx context.Context, c *proxmox.Client, f Request, config *guest
 	return before, nil
 }
 
-// haOf is what the manager is asked for about a guest whose status was read, the
-// zero value where it does not manage it.
+// haOf returns the HA resource of the guest that status belongs to, or the zero value if HA does
+// not manage it.
 func haOf(ctx context.Context, c *proxmox.Client, status proxmox.GuestStatus, kind guestconfig.Kind) (proxmox.HAResource, error) {
 	if !status.HA.Managed {
 		return proxmox.HAResource{}, nil
@@ -175,18 +173,19 @@ func haOf(ctx context.Context, c *proxmox.Client, status proxmox.GuestStatus, ki
 	return all.Services[proxmox.HASID(kind, status.VMID)], err
 }
 
-// startsOnBoot reports whether a node that boots starts the guest.
+// startsOnBoot reports whether the guest starts when its node boots.
 func startsOnBoot(config *guestconfig.Config) bool {
 	return config.Get("onboot") == "1" || config.Wanted("onboot") == "1"
 }
 
-// stopUntilProven stops a VM and looks until that is proven. HA is asked again
-// when it has let too much time go by: a request is lost when its manager changes.
-// A VM that an operation has started meanwhile is stopped again.
+// stopUntilProven stops a VM and polls until that is verified. If HA takes too long, the stop is
+// requested again, because a request is lost when the manager changes. If an operation starts the
+// VM in the meantime, it is stopped again.
 func stopUntilProven(ctx context.Context, c *proxmox.Client, f Request, permit proxmox.PowerPermission, a proxmox.Activity) (Proof, error) {
 	var asked time.Time
 	for {
-		// There is nothing to stop yet, or only the QEMU of a backup. What HA wants is changed all the same.
+		// There is nothing to stop yet, or only a backup's QEMU process. An HA-managed VM still
+		// needs its requested state changed.
 		idle := !bool(a.Status.HA.Managed) && (mayStart(a) || isBackedUpStopped(a))
 		if !idle && c.Clock.Now().Sub(asked) > proxmox.HAPatience {
 			if err := askStop(ctx, c, f, permit); err != nil {
@@ -209,7 +208,7 @@ func stopUntilProven(ctx context.Context, c *proxmox.Client, f Request, permit p
 	}
 }
 
-// askStop asks for a stop; without a permission it asks the gate for one.
+// askStop requests a stop. If permit is nil, it gets one from the gate.
 func askStop(ctx context.Context, c *proxmox.Client, f Request, permit proxmox.PowerPermission) error {
 	if permit == nil {
 		var err error
@@ -237,8 +236,9 @@ func proveStopped(ctx context.Context, c *proxmox.Client, f Request) (Proof, err
 	return *proof, err
 }
 
-// stopped looks whether a VM is stopped, and stays so. settled is false while HA is at work on
-// it, or an operation that may start it. seen receives its activity; it is nil in a refresh.
+// stopped checks whether a VM is stopped and will stay stopped. settled is false while HA is acting
+// on it, or an operation that may start it is running. seen receives the VM's activity, and is nil
+// in a refresh.
 func stopped(ctx context.Context, c *proxmox.Client, f Request, seen *proxmox.Activity) (proof *Proof, settled bool, err error) {
 	proof, ctx = newProof(c), c.Proving(ctx)
 	config, err := lookFor(ctx, c, f, proof)
@@ -252,15 +252,15 @@ func stopped(ctx context.Context, c *proxmox.Client, f Request, seen *proxmox.Ac
 	if seen != nil {
 		*seen = a
 	}
-	proof.check(CheckStopped, !a.Status.IsUp(), Lapsed, "VM %d runs on %s", f.VMID, config.Node)
+	proof.check(CheckStopped, !a.Status.IsUp(), Lapsed, "VM %d is running on %s", f.VMID, config.Node)
 	proof.judgeOperation(a)
-	proof.check(CheckOnBoot, !startsOnBoot(config), Transient, "VM %d has onboot set: it starts again with its node", f.VMID)
+	proof.check(CheckOnBoot, !startsOnBoot(config), Transient, "VM %d has onboot enabled, so it will start again when its node boots", f.VMID)
 	settled = proveHA(ctx, c, a.Status, guestconfig.KindVM, proof)
 	return proof, settled && !a.Status.IsUp() && !isAwaited(a), nil
 }
 
-// noStatus is a status that nobody answers for, or that is not where the VM was a
-// moment ago, as while somebody moves it: nothing is known then.
+// noStatus records Unknown if the status read failed because the node is unavailable or the VM just
+// left it, as during a migration. It returns any other error.
 func noStatus(f Request, err error, proof *Proof) error {
 	if !apierrors.IsUnavailable(err) && !apierrors.IsNotFound(err) {
 		return err
@@ -269,8 +269,8 @@ func noStatus(f Request, err error, proof *Proof) error {
 	return nil
 }
 
-// lookFor finds the VM wherever it is now. Without a configuration there is
-// nothing left to look at, and the proof says why.
+// lookFor finds the VM on whichever node it is now. If it returns no configuration, there is
+// nothing more to check, and the proof has the reason.
 func lookFor(ctx context.Context, c *proxmox.Client, f Request, proof *Proof) (*guestconfig.Config, error) {
 	s, err := c.Gate.Look(ctx, f.guest())
 	if err != nil {
@@ -279,37 +279,37 @@ func lookFor(ctx context.Context, c *proxmox.Client, f Request, proof *Proof) (*
 	if s.Config() != nil {
 		proof.Checks[proxmox.CheckNode] = s.Config().Node == f.Node
 		if s.Config().Node != f.Node {
-			proof.Reasons = append(proof.Reasons, fmt.Sprintf("VM %d is on node %s now", f.VMID, s.Config().Node))
+			proof.Reasons = append(proof.Reasons, fmt.Sprintf("VM %d is now on node %s", f.VMID, s.Config().Node))
 			err = proveLeft(ctx, c, f, proof)
 		}
 		return s.Config(), err
 	}
 	switch s.Ownership() {
 	case proxmox.Gone:
-		proof.Reasons = append(proof.Reasons, fmt.Sprintf("VM %d does not exist any more", f.VMID))
+		proof.Reasons = append(proof.Reasons, fmt.Sprintf("VM %d no longer exists", f.VMID))
 		proof.Checks[CheckStopped] = true
 		return nil, proveLeft(ctx, c, f, proof)
 	case proxmox.Unreachable, proxmox.Unreadable:
-		proof.check(CheckStopped, false, Unknown, "VM %d cannot be read, and only another path can prove it stopped: %s", f.VMID, s.Detail())
+		proof.check(CheckStopped, false, Unknown, "VM %d cannot be read, so it can only be verified as stopped outside the Proxmox VE API: %s", f.VMID, s.Detail())
 	case proxmox.Ours, proxmox.Unfinished, proxmox.Damaged, proxmox.Stub, proxmox.Stranger, proxmox.OutOfRange:
-		proof.check(CheckKind, false, Unknown, "%d is no VM any more: %s", f.VMID, s.Detail())
+		proof.check(CheckKind, false, Unknown, "VMID %d is no longer a VM: %s", f.VMID, s.Detail())
 	}
 	return nil, nil //nolint:nilnil // There is no configuration, and the proof says why.
 }
 
-// proveLeft is for a VM whose configuration has left the node that it was fenced on. A
-// node that is offline may run it still, and so may one that the cluster has dropped: to
-// move or delete the file stops nothing.
+// proveLeft checks the node that a VM was fenced on, after its configuration has left that node.
+// Moving or deleting the file stops nothing, so a node that is offline or was removed from the
+// cluster may still run the VM.
 func proveLeft(ctx context.Context, c *proxmox.Client, f Request, proof *Proof) error {
 	nodes, err := c.Nodes.List(ctx)
 	if !slices.ContainsFunc(nodes, func(n proxmox.Node) bool { return n.Node == f.Node && n.Online() }) {
-		proof.check(CheckStopped, false, Unknown, "node %s, where it was, is not online in the cluster and may still run it: only another path, such as its BMC, can prove it off", f.Node)
+		proof.check(CheckStopped, false, Unknown, "the VM's previous node, %s, is not online in the cluster and may still be running "+
+			"it: verify that the node is off by other means, such as its BMC", f.Node)
 	}
 	return err
 }
 
-// proveHA judges whether HA leaves a guest stopped, and reports whether it has
-// settled.
+// proveHA checks whether HA will leave a guest stopped, and reports whether HA has settled.
 func proveHA(ctx context.Context, c *proxmox.Client, status proxmox.GuestStatus, kind guestconfig.Kind, proof *Proof) (settled bool) {
 	if !status.HA.Managed {
 		proof.Checks[CheckHA] = true
@@ -323,13 +323,13 @@ func proveHA(ctx context.Context, c *proxmox.Client, status proxmox.GuestStatus,
 	return proof.judgeHA(kind, status.VMID, ha)
 }
 
-// judgeHA notes what HA would do, and reports whether it has settled.
+// judgeHA records what HA would do, and reports whether HA has settled.
 func (p *Proof) judgeHA(kind guestconfig.Kind, vmid int, ha proxmox.HAResource) (settled bool) {
 	switch {
 	case ha.WantsUp():
-		p.check(CheckHA, false, Transient, "HA wants %s %d started", kind, vmid)
+		p.check(CheckHA, false, Transient, "the requested HA state of %s %d is started, so HA will start it", kind, vmid)
 	case !ha.IsDown():
-		p.check(CheckHA, false, Transient, "HA has not settled on %s %d: it is %q, and asked for is %q", kind, vmid, ha.State, ha.Requested)
+		p.check(CheckHA, false, Transient, "HA has not finished stopping %s %d: its current state is %q and its requested state is %q", kind, vmid, ha.State, ha.Requested)
 	default:
 		p.check(CheckHA, true, Fenced, "")
 		return true
@@ -348,18 +348,18 @@ func fenceLinks(ctx context.Context, c *proxmox.Client, f Request) (Proof, Befor
 	for _, slot := range f.NICs {
 		nic, there := nics[slot]
 		if !there {
-			return Proof{}, Before{}, refuse(CheckLinks, "VM %d has no network device %s, but %v", f.VMID, slot, slices.Sorted(maps.Keys(nics)))
+			return Proof{}, Before{}, refuse(CheckLinks, "VM %d has no network device %s; its devices are %v", f.VMID, slot, slices.Sorted(maps.Keys(nics)))
 		}
 		if nic.LinkDown != nil && *nic.LinkDown {
 			continue
 		}
 		if slices.Contains(permit.Config().PendingKeys(), slot) {
-			return Proof{}, Before{}, refuse(CheckLinks, "a change of %s waits for the next start of VM %d, and its link would wait with it", slot, f.VMID)
+			return Proof{}, Before{}, refuse(CheckLinks, "%s of VM %d has a pending change, so the link would not go down until the VM's next start", slot, f.VMID)
 		}
 		before.LinksUp = append(before.LinksUp, slot)
 	}
 	if len(before.LinksUp) > 0 {
-		f.tell("taking %v of VM %d down", before.LinksUp, f.VMID)
+		f.tell("taking down links %v of VM %d", before.LinksUp, f.VMID)
 		if err := setLinks(ctx, c, f, permit, before.LinksUp, true); err != nil {
 			return Proof{}, before, err
 		}
@@ -374,8 +374,8 @@ func setLinks(ctx context.Context, c *proxmox.Client, f Request, permit proxmox.
 	})
 }
 
-// proveLinks reads the devices as they are in force: PVE writes a link's state
-// into the configuration of a running VM only when QEMU has it.
+// proveLinks checks the current, not pending, network devices. PVE writes a link state to a running
+// VM's configuration only after QEMU has applied it.
 func proveLinks(ctx context.Context, c *proxmox.Client, f Request) (Proof, error) {
 	proof, ctx := newProof(c), c.Proving(ctx)
 	config, err := lookFor(ctx, c, f, proof)
@@ -388,11 +388,11 @@ func proveLinks(ctx context.Context, c *proxmox.Client, f Request) (Proof, error
 		down := there && nic.LinkDown != nil && *nic.LinkDown
 		switch {
 		case !there:
-			proof.Reasons = append(proof.Reasons, fmt.Sprintf("VM %d has no %s any more", f.VMID, slot))
+			proof.Reasons = append(proof.Reasons, fmt.Sprintf("VM %d no longer has the network device %s", f.VMID, slot))
 		case !down:
-			proof.check(CheckLinks, false, Lapsed, "%s of VM %d is up", slot, f.VMID)
+			proof.check(CheckLinks, false, Lapsed, "link %s of VM %d is up", slot, f.VMID)
 		case slices.Contains(waiting, slot):
-			proof.check(CheckLinks, false, Transient, "a change of %s waits for the next start of VM %d", slot, f.VMID)
+			proof.check(CheckLinks, false, Transient, "%s of VM %d has a pending change that takes effect at the VM's next start", slot, f.VMID)
 		default:
 			proof.check(CheckLinks, true, Fenced, "")
 		}

@@ -31,20 +31,19 @@ func names(guests []nodeGuest) string {
 	return strings.Join(list, ", ")
 }
 
-// nodeFence is the fencing of a node.
+// nodeFence is the state of fencing one node.
 type nodeFence struct {
 	c      *proxmox.Client
 	f      Request
 	permit *proxmox.FenceNode
 
 	mu sync.Mutex
-	// asked tells when each guest was asked to stop, failed how that failed.
+	// asked records when each guest's stop was requested, and failed the error if that failed.
 	asked  map[int]time.Time
 	failed map[int]error
 }
 
-// fenceNode stops all guests of a node, and shuts it down where that is asked
-// for.
+// fenceNode stops all guests of a node, then shuts the node down if requested.
 func fenceNode(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before, error) {
 	n := &nodeFence{c: c, f: f, asked: map[int]time.Time{}, failed: map[int]error{}}
 	before, err := n.admit(ctx)
@@ -64,7 +63,7 @@ func fenceNode(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before
 	return proof, before, err
 }
 
-// admit makes all checks before the first stop.
+// admit runs all checks before the first stop.
 func (n *nodeFence) admit(ctx context.Context) (Before, error) {
 	c, f := n.c, n.f
 	if !f.Foreign {
@@ -105,20 +104,20 @@ func beforeNode(guests []nodeGuest, ha proxmox.HAStatus) Before {
 	return before
 }
 
-const unseen = "the token may not see every guest of node %s, so it cannot verify that none runs: this requires VM.Audit on /vms"
+const unseen = "the token may not be able to see every guest of node %s, so the provider cannot verify that none is running: grant VM.Audit on /vms"
 
-const unseenTasks = "a backup that has unlocked a guest and is about to restart it would be overlooked: seeing its task takes Sys.Audit on /nodes/%s"
+const unseenTasks = "the token cannot see the node's tasks, so a backup that has unlocked a guest and is about to restart it would go " +
+	"undetected: grant Sys.Audit on /nodes/%s"
 
-// seesGuests reports whether no list of guests leaves one out.
+// seesGuests reports whether the token can see every guest.
 func seesGuests(p proxmox.Permissions) bool {
-	// Its privilege has the same name in PVE 8.
+	// This privilege has the same name in PVE 8, so the version does not matter.
 	proof, _ := privileges.CheckNeeds(p, []privileges.Need{privileges.NeedSight}, nil, proxmox.Version{})
 	return proof == privileges.Proven
 }
 
-// checkSight refuses a token that may not see all guests of the node, or may not
-// stop those that run: PVE leaves out of its lists what a token may not read, so
-// that nothing could be proven.
+// checkSight rejects a token that cannot see all guests of the node, or cannot stop the running
+// ones. PVE omits from its lists what a token cannot read, so the fence could not be verified.
 func checkSight(ctx context.Context, c *proxmox.Client, f Request, running []nodeGuest) error {
 	version, err := c.Cluster.Version(ctx)
 	if err != nil {
@@ -145,18 +144,19 @@ func checkSight(ctx context.Context, c *proxmox.Client, f Request, running []nod
 	return nil
 }
 
-// checkGuests refuses what could not be stopped, and what would not stay so where
-// that is asked for.
+// checkGuests rejects guests that cannot be stopped and, for a durable fence, guests that would not
+// stay stopped.
 func (n *nodeFence) checkGuests(ctx context.Context, guests []nodeGuest, ha proxmox.HAStatus) error {
 	for _, g := range guests {
 		service := ha.Services[proxmox.HASID(g.kind, g.VMID)]
 		switch {
 		case g.IsUp() && g.Lock != "":
-			return refuse(CheckLock, "%s is locked (%s), and PVE would not stop it", g, g.Lock)
+			return refuse(CheckLock, "%s is locked (%s), so Proxmox VE cannot stop it", g, g.Lock)
 		case n.f.RequireDurable && mayStart(g.activity):
-			return refuse(CheckLock, "the fence is to be durable, but %s", g.activity)
+			return refuse(CheckLock, "require_durable is set, but %s", g.activity)
 		case service.State == proxmox.HAError && service.Requested != proxmox.HAIgnored:
-			return refuse(CheckHA, "%s is in HA's error state, in which PVE refuses every request; disable it in HA and correct it first", g)
+			return refuse(CheckHA, "%s is in the HA state \"error\", in which Proxmox VE rejects every request; set its HA state to "+
+				"disabled and fix the cause first", g)
 		}
 	}
 	if !n.f.RequireDurable {
@@ -164,15 +164,15 @@ func (n *nodeFence) checkGuests(ctx context.Context, guests []nodeGuest, ha prox
 	}
 	onBoot, err := onBoot(ctx, n.c, n.f.Node, guests)
 	if err != nil {
-		return refusedBy(CheckOnBoot, err, "which guests start with node %s cannot be read", n.f.Node)
+		return refusedBy(CheckOnBoot, err, "the onboot settings of the guests on node %s cannot be read", n.f.Node)
 	}
 	if len(onBoot) > 0 {
-		return refuse(CheckOnBoot, "these would start again with node %s, but the fence is to be durable: %s", n.f.Node, names(onBoot))
+		return refuse(CheckOnBoot, "require_durable is set, but these guests have onboot enabled and would start again when node %s boots: %s", n.f.Node, names(onBoot))
 	}
 	return nil
 }
 
-// onBoot are the guests that start with their node, read one by one.
+// onBoot returns the guests that start when their node boots. It reads each guest's configuration.
 func onBoot(ctx context.Context, c *proxmox.Client, node string, guests []nodeGuest) ([]nodeGuest, error) {
 	found := make([]bool, len(guests))
 	err := each(ctx, guests, c.Limits().Requests, func(ctx context.Context, i int, g nodeGuest) error {
@@ -194,11 +194,11 @@ func onBoot(ctx context.Context, c *proxmox.Client, node string, guests []nodeGu
 	return all, err
 }
 
-// fencedAtOnce is how many guests of a node are stopped or started at once: all of them
-// are asked for by one fence, whatever the CLI's parallelism.
+// fencedAtOnce returns how many guests of a node are stopped or started concurrently. One fence
+// covers all of them, so the CLI's parallelism does not apply.
 func fencedAtOnce(c *proxmox.Client) int { return cmp.Or(c.Limits().TasksPerNode, 4) }
 
-// each works on guests, a few at a time, and returns all errors.
+// each calls work for every guest, at most atOnce at a time, and returns all errors.
 func each(ctx context.Context, guests []nodeGuest, atOnce int, work func(context.Context, int, nodeGuest) error) error {
 	errs := make([]error, len(guests))
 	var all errgroup.Group
@@ -213,8 +213,8 @@ func each(ctx context.Context, guests []nodeGuest, atOnce int, work func(context
 	return errors.Join(errs...)
 }
 
-// stopAll stops what runs until nothing does and HA agrees; what starts
-// meanwhile is stopped too.
+// stopAll stops guests until none is running and HA agrees, including guests that start in the
+// meantime.
 func (n *nodeFence) stopAll(ctx context.Context) error {
 	for {
 		left, err := n.round(ctx)
@@ -237,7 +237,8 @@ func (n *nodeFence) failures() error {
 	return errors.Join(all...)
 }
 
-// round stops what was not asked lately and returns what is not down yet.
+// round stops the guests whose stop was not requested recently, and describes those that are not
+// down yet.
 func (n *nodeFence) round(ctx context.Context) (left []string, err error) {
 	guests, err := nodeGuests(ctx, n.c, n.f.Node)
 	if err != nil {
@@ -253,13 +254,13 @@ func (n *nodeFence) round(ctx context.Context) (left []string, err error) {
 		managed = managed && service.Requested != proxmox.HAIgnored
 		switch {
 		case g.IsUp():
-			left = append(left, g.String()+" runs")
+			left = append(left, g.String()+" is running")
 		case isAwaited(g.activity):
 			left = append(left, g.activity.String())
 			n.forget(g.VMID)
 			continue
 		case managed && !service.IsDown():
-			left = append(left, g.String()+" is not stopped for HA")
+			left = append(left, g.String()+" has not reached the HA state stopped")
 		default:
 			continue
 		}
@@ -271,7 +272,7 @@ func (n *nodeFence) round(ctx context.Context) (left []string, err error) {
 	return left, nil
 }
 
-// passing is an error unless a node that is busy may have caused it.
+// passing returns err, or nil if a busy node may have caused it.
 func passing(err error) error {
 	if apierrors.CanKeepPolling(err) {
 		return nil
@@ -285,14 +286,14 @@ func (n *nodeFence) isDue(vmid int) bool {
 	return n.c.Clock.Now().Sub(n.asked[vmid]) > proxmox.HAPatience
 }
 
-// forget has a guest stopped as soon as it runs again.
+// forget clears a guest's last stop request, so that it is stopped as soon as it runs again.
 func (n *nodeFence) forget(vmid int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.asked, vmid)
 }
 
-// stop stops guests in parallel, within the client's limit of tasks on a node.
+// stop stops guests in parallel, within the client's per-node task limit.
 func (n *nodeFence) stop(ctx context.Context, guests []nodeGuest) {
 	var done int
 	_ = each(ctx, guests, fencedAtOnce(n.c), func(ctx context.Context, _ int, g nodeGuest) error {
@@ -306,13 +307,12 @@ func (n *nodeFence) stop(ctx context.Context, guests []nodeGuest) {
 			n.asked[g.VMID] = n.c.Clock.Now()
 		}
 		done++
-		n.f.tell("%s: asked to stop (%d of %d)", g, done, len(guests))
+		n.f.tell("%s: stop requested (%d of %d)", g, done, len(guests))
 		return nil
 	})
 }
 
-// shutDownGuest asks a guest to shut down; the plug is pulled where it does not
-// in time.
+// shutDownGuest shuts a guest down, and force-stops it after the timeout.
 func (n *nodeFence) shutDownGuest(ctx context.Context, g nodeGuest) error {
 	service := n.c.Guests(g.kind)
 	target, err := n.c.Gate.GuestOfNode(n.f.Node, g.kind, g.VMID)
@@ -329,10 +329,10 @@ func (n *nodeFence) shutDownGuest(ctx context.Context, g nodeGuest) error {
 	return err
 }
 
-// shutDown shuts the node down and waits until it has left the cluster. One that
-// stays is told by the proof.
+// shutDown shuts the node down and waits until it is offline. If it stays online, the error is an
+// [*UnprovenError].
 func (n *nodeFence) shutDown(ctx context.Context) error {
-	n.f.tell("shutting node %s down", n.f.Node)
+	n.f.tell("shutting down node %s", n.f.Node)
 	if err := n.c.Nodes.Shutdown(ctx, n.permit); err != nil && !apierrors.IsLostAnswer(err) {
 		return err
 	}
@@ -342,17 +342,17 @@ func (n *nodeFence) shutDown(ctx context.Context) error {
 			return nil
 		}
 		if stopped := n.c.Clock.Sleep(ctx, fencePoll); stopped != nil {
-			left := fmt.Sprintf("its guests are stopped, but node %s is still online", n.f.Node)
+			left := fmt.Sprintf("all guests are stopped, but node %s is still online", n.f.Node)
 			if err != nil {
-				left = fmt.Sprintf("its guests are stopped, but it is unknown whether node %s is still online", n.f.Node)
+				left = fmt.Sprintf("all guests are stopped, but it is unknown whether node %s is still online", n.f.Node)
 			}
 			return &UnprovenError{Left: []string{left}, Err: errors.Join(stopped, err)}
 		}
 	}
 }
 
-// proveNode looks whether a guest of the node runs, or would. Of a node that is
-// offline nothing is known.
+// proveNode checks whether any guest of the node is running or would start. For an offline node,
+// the state is Unknown.
 func proveNode(ctx context.Context, c *proxmox.Client, f Request) (Proof, error) {
 	proof := newProof(c)
 	ctx, status, err := c.ProvingStatus(ctx)
@@ -364,12 +364,12 @@ func proveNode(ctx context.Context, c *proxmox.Client, f Request) (Proof, error)
 		return *proof, err
 	}
 	if !online(status, f.Node) {
-		proof.check(proxmox.CheckNode, false, Unknown, "node %s is offline and cannot be queried: only another path, such as its BMC, can prove it off", f.Node)
+		proof.check(proxmox.CheckNode, false, Unknown, "node %s is offline and cannot be queried: verify that it is off by other means, such as its BMC", f.Node)
 		return *proof, nil
 	}
 	guests, err := nodeGuests(ctx, c, f.Node)
 	if err != nil && apierrors.IsUnavailable(err) {
-		proof.check(proxmox.CheckNode, false, Unknown, "node %s does not answer, and only another path, such as its BMC, can prove it off: %v", f.Node, err)
+		proof.check(proxmox.CheckNode, false, Unknown, "node %s does not respond, so it can only be verified as off by other means, such as its BMC: %v", f.Node, err)
 		return *proof, nil
 	}
 	if err != nil {
@@ -381,7 +381,7 @@ func proveNode(ctx context.Context, c *proxmox.Client, f Request) (Proof, error)
 	}
 	proof.check(CheckVisible, seesGuests(held), Unknown, unseen, f.Node)
 	up := running(guests)
-	proof.check(CheckStopped, len(up) == 0, Lapsed, "these run on node %s: %s", f.Node, names(up))
+	proof.check(CheckStopped, len(up) == 0, Lapsed, "these guests are running on node %s: %s", f.Node, names(up))
 	for _, g := range guests {
 		proof.judgeOperation(g.activity)
 	}
@@ -392,9 +392,9 @@ func proveNode(ctx context.Context, c *proxmox.Client, f Request) (Proof, error)
 	return *proof, proveLasting(ctx, c, f.Node, guests, proof)
 }
 
-// proveLasting judges whether the guests of a node stay stopped. PVE tells what
-// starts with its node in each guest's configuration alone, one call a guest:
-// that is not asked of a fence that does not hold anyway.
+// proveLasting checks whether the guests of a node will stay stopped. PVE exposes onboot only in
+// each guest's configuration, at one request per guest, so that check is skipped for a fence that
+// does not hold anyway.
 func proveLasting(ctx context.Context, c *proxmox.Client, node string, guests []nodeGuest, proof *Proof) error {
 	ha, err := c.HA.Status(ctx)
 	if err != nil {
@@ -414,13 +414,13 @@ func proveLasting(ctx context.Context, c *proxmox.Client, node string, guests []
 	if err != nil {
 		return err
 	}
-	proof.check(CheckOnBoot, len(onBoot) == 0, Transient, "these start again with node %s: %s", node, names(onBoot))
+	proof.check(CheckOnBoot, len(onBoot) == 0, Transient, "these guests have onboot enabled and will start again when node %s boots: %s", node, names(onBoot))
 	return nil
 }
 
-// unfenceNode starts the guests again that the fence stopped and that are still
-// on the node. What HA wanted up is asked for although it runs: a stop that the
-// manager was asked for shows nowhere before it has looked.
+// unfenceNode restarts the guests that the fence stopped and that are still on the node. A guest
+// whose requested HA state was started gets a start request even if it is running, because an
+// earlier stop request is invisible until the manager processes it.
 func unfenceNode(ctx context.Context, c *proxmox.Client, f Request, before Before) (left []string, err error) {
 	if len(before.Guests) == 0 {
 		return nil, nil
@@ -436,7 +436,7 @@ func unfenceNode(ctx context.Context, c *proxmox.Client, f Request, before Befor
 	for _, b := range before.Guests {
 		i := slices.IndexFunc(guests, func(g nodeGuest) bool { return g.VMID == b.VMID && g.kind == b.Kind })
 		if i < 0 {
-			left = append(left, fmt.Sprintf("%s %d is not on node %s any more, and is not started", b.Kind, b.VMID, f.Node))
+			left = append(left, fmt.Sprintf("%s %d was not started because it is no longer on node %s", b.Kind, b.VMID, f.Node))
 		} else if guests[i].activity.Power != proxmox.StatusRunning || b.wantedByHA() {
 			down = append(down, guests[i])
 		}

@@ -9,7 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// nodeGuest is a guest in its node's list, with the operation that works on it.
+// nodeGuest is a guest from its node's list, with the operation that is running on it.
 type nodeGuest struct {
 	proxmox.GuestStatus
 
@@ -19,7 +19,7 @@ type nodeGuest struct {
 
 func (g nodeGuest) String() string { return proxmox.NameGuest(g.kind, g.VMID, g.Name, "") }
 
-// nodeGuests lists the guests of a node, live, without templates.
+// nodeGuests lists the guests of a node, uncached and without templates.
 func nodeGuests(ctx context.Context, c *proxmox.Client, node string) ([]nodeGuest, error) {
 	operations, err := c.Operations(ctx, node)
 	if err != nil {
@@ -45,8 +45,8 @@ func nodeGuests(ctx context.Context, c *proxmox.Client, node string) ([]nodeGues
 	return all, nil
 }
 
-// activityOf reads a VM's activity; with byLock, tasks are listed only for a VM that is locked.
-// That does for a refresh: unlike a container, a VM runs again before its backup unlocks it.
+// activityOf reads a VM's activity. With byLock, tasks are listed only if the VM is locked. That is
+// enough for a refresh: unlike a container, a VM is running again before its backup unlocks it.
 func activityOf(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, byLock bool) (proxmox.Activity, error) {
 	if !byLock {
 		return c.Activity(ctx, guest)
@@ -58,22 +58,22 @@ func activityOf(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, byL
 	return c.ActivityOf(ctx, guest, status, nil)
 }
 
-// mayStart reports whether an operation will, or may, start a guest that is off.
+// mayStart reports whether an operation will or may start a stopped guest.
 func mayStart(a proxmox.Activity) bool { return !a.Status.IsUp() && !a.Steady() }
 
-// isAwaited reports whether that operation is worth waiting for. A lock without a task that the
-// token can see may stay for ever.
+// isAwaited reports whether to wait for an operation that may start the guest. A lock without a
+// visible task may never be released.
 func isAwaited(a proxmox.Activity) bool { return mayStart(a) && !a.Task.IsZero() }
 
-// judgeOperation notes an operation that may start a guest.
+// judgeOperation records an operation that may start a guest.
 func (p *Proof) judgeOperation(a proxmox.Activity) {
 	if mayStart(a) {
 		p.check(CheckLock, false, Transient, "%s", a)
 	}
 }
 
-// awaitOperations lists the guests of the node when no operation is to start one of them any more,
-// so that a fence that cannot be proven in time stops nothing.
+// awaitOperations waits until no operation is about to start a guest of the node, and lists the
+// guests. This way, a fence that cannot be verified in time stops nothing.
 func (n *nodeFence) awaitOperations(ctx context.Context) ([]nodeGuest, error) {
 	var awaited proxmox.Activity
 	for {
@@ -89,12 +89,13 @@ func (n *nodeFence) awaitOperations(ctx context.Context) ([]nodeGuest, error) {
 			n.f.tell("waiting: %s", awaited)
 		}
 		if err := n.c.Clock.Sleep(ctx, fencePoll); err != nil {
-			return nil, refusedBy(CheckLock, err, "%s, and that has not ended within the timeout", awaited)
+			return nil, refusedBy(CheckLock, err, "timed out waiting for an operation to end (%s)", awaited)
 		}
 	}
 }
 
-// isBackedUpStopped reports whether a VM is off and stays so, although its backup has locked it.
+// isBackedUpStopped reports whether a VM is locked by a backup, but is stopped and will stay
+// stopped.
 func isBackedUpStopped(a proxmox.Activity) bool {
 	return a.Operation == proxmox.OperationBackup && a.Power == proxmox.StatusStopped
 }

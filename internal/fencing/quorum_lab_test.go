@@ -14,7 +14,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// or is the client with another endpoint to fall back on.
+// or returns the client with a node as its fallback endpoint.
 func (b *fenceBench) or(t *testing.T, node string) *proxmox.Client {
 	t.Helper()
 
@@ -25,14 +25,14 @@ func (b *fenceBench) or(t *testing.T, node string) *proxmox.Client {
 	return client
 }
 
-// TestNothingIsProvenWithoutQuorum has guests made, moved and started behind the back of
-// a node that is cut off, or has no corosync.
+// TestNothingIsProvenWithoutQuorum creates, moves and starts guests while a node is partitioned or
+// has no corosync.
 func TestNothingIsProvenWithoutQuorum(t *testing.T) {
 	t.Parallel()
 
 	for name, test := range map[string]struct {
 		lose func(*pvelab.Faults, string) error
-		// counted is for a token without Sys.Audit on /, which counts the nodes.
+		// counted uses a token without Sys.Audit on /, which infers quorum by counting nodes.
 		counted, fiveMinutesLater bool
 	}{
 		"cut":                       {lose: (*pvelab.Faults).NodeCut},
@@ -92,8 +92,8 @@ func TestNothingIsProvenWithoutQuorum(t *testing.T) {
 	}
 }
 
-// TestCountedIsCrossChecked: for five minutes a node whose corosync has stopped passes the
-// count of a token without Sys.Audit. The other nodes know better.
+// TestCountedIsCrossChecked covers the five minutes in which a node without corosync still passes
+// the node count of a token without Sys.Audit. The other nodes reveal the truth.
 func TestCountedIsCrossChecked(t *testing.T) {
 	t.Parallel()
 
@@ -121,7 +121,7 @@ func TestCountedIsCrossChecked(t *testing.T) {
 	b.vm(t, "pve2", 20002, byhand.Params{"description": ours(20002)})
 	b.vm(t, "pve2", 20003, byhand.Params{"description": ours(20003)})
 	denied("/nodes/[^/]+/qemu/20003/pending")(t, b)
-	for made.VMID = 20001; made.VMID <= 20003; made.VMID++ { // Under a new id, under a stranger's, and in a pool.
+	for made.VMID = 20001; made.VMID <= 20003; made.VMID++ { // With a new VMID, with an unmanaged guest's VMID, and in a pool.
 		if s, err := stale.Gate.Look(t.Context(), made); err != nil || s.Ownership() != proxmox.Unreachable {
 			t.Errorf("guest %d, made since: %v (%v)", made.VMID, s.Ownership(), err)
 		}
@@ -133,7 +133,7 @@ func TestCountedIsCrossChecked(t *testing.T) {
 	}
 }
 
-// untilUnheard waits until the client's node has forgotten what the two others told.
+// untilUnheard waits until the client's node has expired the status of the other two.
 func untilUnheard(t *testing.T, c *proxmox.Client) {
 	t.Helper()
 
@@ -148,8 +148,8 @@ func untilUnheard(t *testing.T, c *proxmox.Client) {
 	t.Fatal("the others stay online")
 }
 
-// TestAStrangerIsProven: the node that is cut off still has a guest of others under the
-// id of ours.
+// TestAStrangerIsProven covers a partitioned node that still shows an unmanaged guest under a
+// managed guest's VMID.
 func TestAStrangerIsProven(t *testing.T) {
 	t.Parallel()
 
@@ -165,8 +165,8 @@ func TestAStrangerIsProven(t *testing.T) {
 	}
 }
 
-// TestFenceOfAVMThatIsMoved: its file is on another node, where it is stopped, and the
-// process may run on where it was.
+// TestFenceOfAVMThatIsMoved moves the VM's configuration to another node, where it shows as
+// stopped, while its process may still run on the old node.
 func TestFenceOfAVMThatIsMoved(t *testing.T) {
 	t.Parallel()
 
@@ -185,7 +185,8 @@ func TestFenceOfAVMThatIsMoved(t *testing.T) {
 	}
 }
 
-// TestFenceOnANodeThatWasDropped: to take a node out of the cluster does not stop it.
+// TestFenceOnANodeThatWasDropped checks that a node removed from the cluster is not assumed to be
+// off.
 func TestFenceOnANodeThatWasDropped(t *testing.T) {
 	t.Parallel()
 
@@ -202,7 +203,8 @@ func TestFenceOnANodeThatWasDropped(t *testing.T) {
 	}
 }
 
-// TestACutThatANodeHasNotNoticed: it still takes itself for quorate, and reaches nobody.
+// TestACutThatANodeHasNotNoticed covers a partitioned node that still considers itself quorate but
+// reaches no other node.
 func TestACutThatANodeHasNotNoticed(t *testing.T) {
 	t.Parallel()
 
@@ -219,7 +221,7 @@ func TestACutThatANodeHasNotNoticed(t *testing.T) {
 	pvetest.NoError(t, client.VMs.Update(t.Context(), owned, proxmox.ConfigUpdate{Set: map[string]string{"memory": "128"}}))
 }
 
-// TestGuestsOfADeadNodeAreUnknown: PVE goes on listing them as they were.
+// TestGuestsOfADeadNodeAreUnknown covers guests that PVE keeps listing with their last status.
 func TestGuestsOfADeadNodeAreUnknown(t *testing.T) {
 	t.Parallel()
 
@@ -238,7 +240,7 @@ func TestGuestsOfADeadNodeAreUnknown(t *testing.T) {
 	}
 }
 
-// listed waits until the cluster's list says so of a guest.
+// listed waits until the cluster's list shows a guest with this status.
 func (b *fenceBench) listed(t *testing.T, vmid int, status string) {
 	t.Helper()
 

@@ -15,8 +15,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestFenceRefused holds that everything that is refused is so before anything is
-// stopped.
+// TestFenceRefused checks that every rejection happens before anything is stopped.
 func TestFenceRefused(t *testing.T) {
 	t.Parallel()
 
@@ -149,7 +148,7 @@ func TestFenceRefused(t *testing.T) {
 	})
 }
 
-// through has the client talk to another node.
+// through returns the bench with a client whose endpoint is node.
 func (b *fenceBench) through(t *testing.T, node string) *fenceBench {
 	t.Helper()
 
@@ -163,13 +162,13 @@ func (b *fenceBench) through(t *testing.T, node string) *fenceBench {
 	return &fenceBench{Lab: b.Lab, admin: admin, client: client, options: o}
 }
 
-// cutOff is after pve2 has lost the other nodes.
+// cutOff partitions pve2 from the other nodes.
 func cutOff(t *testing.T, b *fenceBench) {
 	t.Helper()
 	pvetest.NoError(t, b.Faults().NodeCut("pve2"))
 }
 
-// lockByHand leaves a lock behind, as a backup that was cut short does.
+// lockByHand leaves a stale lock, as an interrupted backup does.
 func lockByHand(lock string) func(*testing.T, *fenceBench) {
 	return func(t *testing.T, b *fenceBench) {
 		root, err := byhand.Login(t.Context(), b.URL(), "root@pam", b.RootPassword(), b.CAPEM())
@@ -178,14 +177,14 @@ func lockByHand(lock string) func(*testing.T, *fenceBench) {
 	}
 }
 
-// haError has HA give the VM up, which cannot start for want of a bridge.
+// haError puts the VM in the HA error state by giving it a bridge that does not exist.
 func haError(t *testing.T, b *fenceBench) {
 	pvetest.NoError(t, b.admin.Task(t.Context(), http.MethodPost, pvetest.VMPath("pve2", 101, "status", "stop"), nil))
 	pvetest.NoError(t, b.admin.Configure(t.Context(), 101, byhand.Params{"net0": "virtio,bridge=nope"}))
 	b.managed(t, "vm:101", "started", "error")
 }
 
-// denied has a list refused, as for a token that lacks a right.
+// denied makes a request fail as if the token lacked a privilege.
 func denied(path string) func(*testing.T, *fenceBench) {
 	return func(t *testing.T, b *fenceBench) {
 		_, err := b.Faults().Add(pvelab.Fault{
@@ -195,7 +194,7 @@ func denied(path string) func(*testing.T, *fenceBench) {
 	}
 }
 
-// replicaFailed makes a job that succeeded a moment ago, and has failed since.
+// replicaFailed creates a job that succeeded a moment ago and has failed since.
 func replicaFailed(t *testing.T, b *fenceBench) {
 	replicaByHand(time.Second)(t, b)
 	pvetest.NoError(t, b.admin.Call(t.Context(), http.MethodPost, "/nodes/pve2/replication/101-0/schedule_now", nil, nil))
@@ -210,7 +209,7 @@ func replicaFailed(t *testing.T, b *fenceBench) {
 	t.Fatal("the job does not fail")
 }
 
-// replicaByHand makes a job whose last success is so old, 0 for none at all.
+// replicaByHand creates a job whose last success has the given age, or 0 for no success.
 func replicaByHand(age time.Duration) func(*testing.T, *fenceBench) {
 	return func(t *testing.T, b *fenceBench) {
 		if age == 0 {
@@ -234,8 +233,8 @@ func replicaByHand(age time.Duration) func(*testing.T, *fenceBench) {
 	}
 }
 
-// TestFenceWithFewRights holds that what a token may not see makes a fence
-// refused or transient, and never proven.
+// TestFenceWithFewRights checks that a token with limited visibility gets a rejection or a
+// transient fence, never a verified one.
 func TestFenceWithFewRights(t *testing.T) {
 	t.Parallel()
 
@@ -281,8 +280,8 @@ func TestFenceWithFewRights(t *testing.T) {
 	})
 }
 
-// TestFenceUnderHAUnseen stops a VM of which HA's wishes cannot be read: it is
-// stopped, and nobody can say that it stays so.
+// TestFenceUnderHAUnseen stops a VM whose requested HA state cannot be read, so it is not known to
+// stay stopped.
 func TestFenceUnderHAUnseen(t *testing.T) {
 	t.Parallel()
 
@@ -297,7 +296,7 @@ func TestFenceUnderHAUnseen(t *testing.T) {
 	})
 }
 
-// as is the bench with a client of few rights, by path.
+// as returns the bench with a client that has only these privileges, by path.
 func (b *fenceBench) as(t *testing.T, rights map[string]string) *fenceBench {
 	t.Helper()
 
@@ -312,7 +311,7 @@ func (b *fenceBench) as(t *testing.T, rights map[string]string) *fenceBench {
 	return &fenceBench{Lab: b.Lab, admin: b.admin, client: client, options: o}
 }
 
-// isRefused reports whether a fence was refused before anything was done.
+// isRefused reports whether a fence was rejected before anything was changed.
 func isRefused(err error) bool {
 	var refusal *proxmox.FenceRefusal
 	var ownership *proxmox.OwnershipError

@@ -14,21 +14,21 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// fenceCase is a fence that is proven, and changed nothing, after what somebody
-// did to VM 101 on pve2, which is stopped.
+// fenceCase verifies a fence, without changing anything, after some setup steps on the stopped VM
+// 101 on pve2.
 type fenceCase struct {
 	name    string
 	fence   Request
 	setup   []func(t *testing.T, b *fenceBench)
 	state   State
 	reasons []string
-	// failed are the checks that failed, by name.
+	// failed lists the names of the failed checks.
 	failed string
 }
 
 type deed = func(t *testing.T, b *fenceBench)
 
-// change makes a call about VM 101.
+// change returns a step that sends a request for VM 101.
 func change(method, path string, params byhand.Params) deed {
 	return func(t *testing.T, b *fenceBench) {
 		t.Helper()
@@ -48,7 +48,7 @@ func offline(t *testing.T, b *fenceBench) { pvetest.NoError(t, b.Faults().NodeOf
 
 func gone(t *testing.T, b *fenceBench) { pvetest.NoError(t, b.admin.Destroy(t.Context(), 101)) }
 
-// asked asks HA for a state, and lets its manager act unless it hangs.
+// asked returns a step that requests an HA state, and lets the manager act unless it hangs.
 func asked(state string, hangs bool) deed {
 	return func(t *testing.T, b *fenceBench) {
 		t.Helper()
@@ -131,7 +131,7 @@ func fenceCases() []fenceCase {
 	}
 }
 
-// containerByHand makes a container.
+// containerByHand returns a step that creates a container.
 func containerByHand(vmid int) deed {
 	return func(t *testing.T, b *fenceBench) {
 		t.Helper()
@@ -141,7 +141,7 @@ func containerByHand(vmid int) deed {
 	}
 }
 
-// TestFenceStates proves each fence in each state that it can be in.
+// TestFenceStates verifies each kind of fence in each of its possible states.
 func TestFenceStates(t *testing.T) {
 	t.Parallel()
 
@@ -149,7 +149,7 @@ func TestFenceStates(t *testing.T) {
 		for _, tc := range fenceCases() {
 			t.Run(tc.name, func(t *testing.T) {
 				t.Parallel()
-				b := newFenceBench(t, version, swiftly) // A silent node is waited for.
+				b := newFenceBench(t, version, swiftly) // The client waits for a node that does not respond.
 				pvetest.NoError(t, b.admin.CreateVM(t.Context(), "pve2", 101, nil))
 				for _, do := range tc.setup {
 					do(t, b)
@@ -171,7 +171,7 @@ func TestFenceStates(t *testing.T) {
 	})
 }
 
-// TestFenceUnreadable proves fences of what the token may not read any more.
+// TestFenceUnreadable verifies fences whose targets the token can no longer read.
 func TestFenceUnreadable(t *testing.T) {
 	t.Parallel()
 

@@ -10,11 +10,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Unfence brings back what a fence took: it starts the guests that ran before,
-// which also sets HA's requested state to started again, and takes the links up.
-// A start waits for the node to be online and quorate, as long as the context
-// lives. It stops nothing. What is gone, and what has left a fenced node, is not
-// brought back: left says so.
+// Unfence undoes a fence. It starts the guests that were running, which also resets their requested
+// HA state to started, and brings the links up. Before a start, it waits until the node is online
+// and quorate, or the context ends. It never stops anything. Guests that no longer exist or have
+// left a fenced node are not restored, and are described in left.
 func Unfence(ctx context.Context, c *proxmox.Client, f Request, before Before) (left []string, err error) {
 	f = f.inTurn()
 	if f.Action.OfNode() {
@@ -50,9 +49,8 @@ func unfenceGuest(ctx context.Context, c *proxmox.Client, f Request, permit prox
 	}, f.VMID)
 }
 
-// permitUnfence is [proxmox.Gate.Power], which for a start asks again as long as the VM
-// is on a node that does not answer: the node may come back, or HA may recover
-// the VM elsewhere.
+// permitUnfence calls [proxmox.Gate.Power]. For a start, it retries while the VM's node does not
+// respond, because the node may come back or HA may recover the VM elsewhere.
 func permitUnfence(ctx context.Context, c *proxmox.Client, f Request, before Before) (proxmox.PowerPermission, error) {
 	starts := f.Action == Stop && len(before.Guests) > 0
 	for {
@@ -60,14 +58,14 @@ func permitUnfence(ctx context.Context, c *proxmox.Client, f Request, before Bef
 		if !starts || !apierrors.IsUnavailable(err) && !proxmox.HasOwnership(err, proxmox.Unreachable) {
 			return permit, err
 		}
-		f.tell("waiting for the node of VM %d to answer", f.VMID)
+		f.tell("waiting for the node of VM %d to respond", f.VMID)
 		if stopped := c.Clock.Sleep(ctx, fencePoll); stopped != nil {
 			return permit, fmt.Errorf("%w: %w", stopped, err)
 		}
 	}
 }
 
-// linksUp takes those devices up that are still there.
+// linksUp brings up those of the devices that still exist.
 func linksUp(ctx context.Context, c *proxmox.Client, f Request, permit proxmox.PowerPermission, slots []string) error {
 	nics := permit.Config().NICs()
 	slots = slices.DeleteFunc(slices.Clone(slots), func(slot string) bool {
@@ -77,12 +75,12 @@ func linksUp(ctx context.Context, c *proxmox.Client, f Request, permit proxmox.P
 	if len(slots) == 0 {
 		return nil
 	}
-	f.tell("taking %v of VM %d up", slots, f.VMID)
+	f.tell("bringing up links %v of VM %d", slots, f.VMID)
 	return setLinks(ctx, c, f, permit, slots, false)
 }
 
-// awaitNode waits until a node is online and the cluster quorate. A token that
-// may not see that (Sys.Audit on /) has the start itself tell.
+// awaitNode waits until a node is online and the cluster is quorate. If the token cannot read that
+// (Sys.Audit on /), it returns at once and leaves it to the start to fail.
 func awaitNode(ctx context.Context, c *proxmox.Client, f Request, node string) error {
 	for {
 		status, err := c.Cluster.Status(ctx)
@@ -96,7 +94,7 @@ func awaitNode(ctx context.Context, c *proxmox.Client, f Request, node string) e
 		}
 		f.tell("waiting for node %s to be online and quorate", node)
 		if stopped := c.Clock.Sleep(ctx, fencePoll); stopped != nil {
-			return fmt.Errorf("node %s is not online, or not quorate: %w", node, stopped)
+			return fmt.Errorf("node %s is not online, or has no quorum: %w", node, stopped)
 		}
 	}
 }
@@ -105,9 +103,9 @@ func online(s proxmox.ClusterStatus, node string) bool {
 	return slices.ContainsFunc(s.Nodes, func(n proxmox.ClusterNode) bool { return n.Name == node && n.Online })
 }
 
-// startAgain starts a guest and waits until it runs. A start of what HA manages is
-// only a request, and is made again where the manager has let too much time go by:
-// a stop that was asked of it before may have undone the first.
+// startAgain starts a guest and waits until it is running. For an HA-managed guest the start is
+// only a request, which is repeated if the manager takes too long, because an earlier stop request
+// may have overridden it.
 func startAgain(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind, permit func(context.Context) (proxmox.PowerPermission, string, error), vmid int) error {
 	return c.Retry(ctx, func() (again bool, _ error) {
 		for {
@@ -123,7 +121,7 @@ func startAgain(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind, p
 	})
 }
 
-// startOnce asks for a start and waits for it, for a while.
+// startOnce requests a start and waits a limited time for it.
 func startOnce(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind, p proxmox.PowerPermission, node string, vmid int) (running bool, err error) {
 	upid, err := c.Guests(kind).Start(ctx, p)
 	if err == nil {
@@ -138,9 +136,9 @@ func startOnce(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind, p 
 	return awaitStarted(ctx, c, kind, node, vmid)
 }
 
-// awaitStarted waits until a guest runs that was asked to start, for a while. One
-// that HA manages and that runs at once may still be stopped, by what the manager
-// was asked for before: it has to be running when that would have shown.
+// awaitStarted waits a limited time for a started guest to run. An HA-managed guest that is running
+// right away may still be stopped by an earlier request to the manager, so it must keep running for
+// haSettled.
 func awaitStarted(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind, node string, vmid int) (running bool, err error) {
 	asked, steady := c.Clock.Now(), true
 	for {
@@ -160,7 +158,7 @@ func awaitStarted(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind,
 		}
 		steady = steady && status.IsUp()
 		if stopped := c.Clock.Sleep(ctx, fencePoll); stopped != nil {
-			return false, fmt.Errorf("%s was started and does not run: %w", proxmox.NameGuest(kind, vmid, "", node), stopped)
+			return false, fmt.Errorf("%s was started, but is not running yet: %w", proxmox.NameGuest(kind, vmid, "", node), stopped)
 		}
 	}
 }

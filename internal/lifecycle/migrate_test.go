@@ -12,8 +12,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// TestMigrate: what runs goes on running, a container by a restart; what is
-// there already is left alone, a lost answer's too.
+// TestMigrate checks that a running guest keeps running (a container through a restart), and that a
+// guest already on the target is left alone, even after a lost response.
 func TestMigrate(t *testing.T) {
 	t.Parallel()
 
@@ -51,7 +51,8 @@ func TestMigrate(t *testing.T) {
 	}
 }
 
-// TestHeldFor: who holds volumes says so beside a marker of its own.
+// TestHeldFor checks that a holder is recognized only by its keeps line together with its own
+// marker.
 func TestHeldFor(t *testing.T) {
 	t.Parallel()
 

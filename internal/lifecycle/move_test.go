@@ -45,8 +45,8 @@ func TestMoveDisk(t *testing.T) {
 	}
 }
 
-// TestConfigureRemovesVolumesOfARefusal: PVE makes the volume of a new disk
-// before it finds that it cannot plug it in, and keeps it as an unused one.
+// TestConfigureRemovesVolumesOfARefusal covers a new disk that cannot be hot-plugged: PVE has
+// already created its volume, and keeps it as an unused one.
 func TestConfigureRemovesVolumesOfARefusal(t *testing.T) {
 	t.Parallel()
 

@@ -7,7 +7,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// TestJoinPool: a guest joins a pool once, whatever becomes of the answer.
+// TestJoinPool checks that a guest joins a pool once, even if the response is lost.
 func TestJoinPool(t *testing.T) {
 	t.Parallel()
 	in := func(pool string) pvetest.Step {

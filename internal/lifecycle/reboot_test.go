@@ -9,7 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// TestRebootOnce: a lost answer never restarts a guest twice.
+// TestRebootOnce checks that a lost response never restarts a guest twice.
 func TestRebootOnce(t *testing.T) {
 	t.Parallel()
 
@@ -51,8 +51,8 @@ func TestRebootOnce(t *testing.T) {
 	}
 }
 
-// TestRebootWaitsForTheStart: PVE's task ends when the guest is down. A start that
-// fails is said in the words of the one that is made here.
+// TestRebootWaitsForTheStart covers the time after PVE's task ends, when the guest is down. If it
+// fails to start, the error comes from the provider's own start.
 func TestRebootWaitsForTheStart(t *testing.T) {
 	t.Parallel()
 

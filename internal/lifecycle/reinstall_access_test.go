@@ -25,7 +25,7 @@ func onZFS(t *testing.T, c *proxmox.Client, vmid int) proxmox.Guest {
 	return created.Guest
 }
 
-// accessNamed is a firewall and an ACL in which everything has this name or number.
+// accessNamed returns a firewall and an ACL whose entries all use the given name or number.
 func accessNamed(name string, n int, role string) guestAccess {
 	address := fmt.Sprintf("192.0.2.%d", n)
 	rule := proxmox.FirewallRule{Type: "in", Action: "ACCEPT", Enabled: true, Source: address}

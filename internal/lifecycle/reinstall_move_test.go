@@ -14,7 +14,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// between does something once, between the reads of one container and another.
+// between runs a function once, between the reads of the two containers.
 type between struct {
 	next http.RoundTripper
 	vmid int
@@ -29,7 +29,7 @@ func (b *between) RoundTrip(req *http.Request) (*http.Response, error) {
 	return b.next.RoundTrip(req)
 }
 
-// pair makes two containers of ours, of which the second has the mount points given.
+// pair creates two managed containers. The second has the given mount points.
 func pair(t *testing.T, c *proxmox.Client, mounts map[string]string) (proxmox.Guest, proxmox.Guest) {
 	t.Helper()
 	from := database(t, c)
@@ -44,8 +44,8 @@ func pair(t *testing.T, c *proxmox.Client, mounts map[string]string) (proxmox.Gu
 	return from, created.Guest
 }
 
-// TestMoveVolume_meanwhile has a volume moved by somebody else between the two
-// reads, so that both containers seem to have it.
+// TestMoveVolume_meanwhile has another client move the volume between the two reads, so that both
+// containers appear to have it.
 func TestMoveVolume_meanwhile(t *testing.T) {
 	t.Parallel()
 	lab := startLab(t, "9.2")
@@ -65,7 +65,7 @@ func TestMoveVolume_meanwhile(t *testing.T) {
 	}
 }
 
-// TestMoveVolume_taken refuses to move a volume over another.
+// TestMoveVolume_taken checks that a volume is not moved into an occupied slot.
 func TestMoveVolume_taken(t *testing.T) {
 	t.Parallel()
 	lab := startLab(t, "9.2")
@@ -82,8 +82,8 @@ func TestMoveVolume_taken(t *testing.T) {
 	}
 }
 
-// TestMoveVolume_protected moves nothing from a protected container and nothing to
-// one: PVE would take it out of the one and not into the other.
+// TestMoveVolume_protected checks that nothing is moved from or to a protected container. PVE would
+// remove the volume from one and not add it to the other.
 func TestMoveVolume_protected(t *testing.T) {
 	t.Parallel()
 	lab := startLab(t, "9.2")
@@ -107,7 +107,7 @@ func TestMoveVolume_protected(t *testing.T) {
 		t.Errorf("it was moved %d times, and the first one holds %v", moves, lab.Contents(from.VMID))
 	}
 
-	// Who protects it after the read is found out by the digest.
+	// The digest catches protection that is enabled after the read.
 	late := labClient(t, lab, func(next http.RoundTripper) http.RoundTripper {
 		return &meanwhile{next: next, when: isMove, do: func() { protect(to, "1") }}
 	})

@@ -20,7 +20,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// holderByHand makes a finished container that says it holds volumes of a guest.
+// holderByHand creates a finished container that is marked as a holder of a guest's volumes.
 func holderByHand(t *testing.T, c *proxmox.Client, guest proxmox.Guest, mounts map[string]string) proxmox.Guest {
 	t.Helper()
 	settings := map[string]string{"rootfs": "local-lvm:1"}
@@ -34,7 +34,7 @@ func holderByHand(t *testing.T, c *proxmox.Client, guest proxmox.Guest, mounts m
 	return created.Guest
 }
 
-// TestReinstallRefused: what is refused is so before anything is changed.
+// TestReinstallRefused checks that a rejected reinstall changes nothing.
 func TestReinstallRefused(t *testing.T) {
 	t.Parallel()
 
@@ -111,9 +111,8 @@ func TestReinstallRefused(t *testing.T) {
 	}
 }
 
-// TestReinstallGoesOnWithTheHolder: of an earlier run's holders the empty one is
-// destroyed, and the volume of the other comes back, whatever the container has
-// become.
+// TestReinstallGoesOnWithTheHolder starts with two holders from an earlier run. The empty one is
+// destroyed and the other's volume is restored, whatever state the container is in.
 func TestReinstallGoesOnWithTheHolder(t *testing.T) {
 	t.Parallel()
 
@@ -145,7 +144,7 @@ func TestReinstallGoesOnWithTheHolder(t *testing.T) {
 	}
 }
 
-// handOf changes a lab without the client.
+// handOf returns a client that changes the lab behind the provider's back.
 func handOf(t *testing.T, lab *pvelab.Lab) *byhand.Hand {
 	t.Helper()
 	id, secret := lab.Token("full")
@@ -154,8 +153,8 @@ func handOf(t *testing.T, lab *pvelab.Lab) *byhand.Hand {
 	return hand
 }
 
-// TestHolders_unclear: a container by whose name it holds volumes, and whose notes
-// somebody has taken away, is no proof that there is none; a copy of one is.
+// TestHolders_unclear checks that a container with a holder's name whose notes were removed is an
+// error, while a copy of a holder is ignored.
 func TestHolders_unclear(t *testing.T) {
 	t.Parallel()
 	lab := startLab(t, "9.2")
@@ -180,15 +179,15 @@ func TestHolders_unclear(t *testing.T) {
 	}
 }
 
-// TestReinstallTellsTheNode: a container that could not be made anew is known by its
-// node all the same, on which the next run makes it.
+// TestReinstallTellsTheNode checks that the node is returned even if the container could not be
+// recreated, so that the next run creates it there.
 func TestReinstallTellsTheNode(t *testing.T) {
 	t.Parallel()
 	lab := startLab(t, "9.2")
 	c := labClient(t, lab)
 	guest := database(t, c)
 	before := lab.Contents(guest.VMID)
-	// The first one makes the holder.
+	// The first request creates the holder.
 	_, err := lab.Faults().Add(pvelab.Fault{Method: http.MethodPost, Path: "/nodes/pve1/lxc", Skip: 1, Status: 500, Text: "the node has a bad day"})
 	pvetest.NoError(t, err)
 	done, err := Reinstall(t.Context(), c, rebuilt(guest))
@@ -202,7 +201,7 @@ func TestReinstallTellsTheNode(t *testing.T) {
 	checkRebuilt(t, lab, c, guest, before, false)
 }
 
-// named waits until the cluster's list has n containers of a name: it is behind.
+// named waits until the cluster's list, which lags, shows n containers with a name.
 func named(t *testing.T, c *proxmox.Client, name string, n int) {
 	t.Helper()
 	for range 6000 {
@@ -216,8 +215,7 @@ func named(t *testing.T, c *proxmox.Client, name string, n int) {
 	t.Fatalf("no %d containers %s are listed", n, name)
 }
 
-// TestHolders_moved finds a holder that moves to another node between the list and
-// the look at it.
+// TestHolders_moved finds a holder that migrates between being listed and being read.
 func TestHolders_moved(t *testing.T) {
 	t.Parallel()
 	lab := startLab(t, "9.2")
@@ -239,8 +237,8 @@ func TestHolders_moved(t *testing.T) {
 	}
 }
 
-// TestReinstallStopsWhatWasStarted: somebody starts the container before its volume
-// moves out, or the holder before it moves back.
+// TestReinstallStopsWhatWasStarted starts the container before its volume moves out, or the holder
+// before it moves back.
 func TestReinstallStopsWhatWasStarted(t *testing.T) {
 	t.Parallel()
 	for name, ofHolder := range map[string]bool{"the container": false, "the holder": true} {
@@ -276,8 +274,8 @@ func TestReinstallStopsWhatWasStarted(t *testing.T) {
 	}
 }
 
-// TestReinstallKeepsWhatItDoesNotKnow: a holder that has more than what is kept
-// now is not destroyed.
+// TestReinstallKeepsWhatItDoesNotKnow checks that a holder with volumes that are no longer listed
+// as kept is not destroyed.
 func TestReinstallKeepsWhatItDoesNotKnow(t *testing.T) {
 	t.Parallel()
 
@@ -295,8 +293,8 @@ func TestReinstallKeepsWhatItDoesNotKnow(t *testing.T) {
 	}
 }
 
-// TestReinstallChecksLast: the caller's check sees what would be destroyed, and
-// its refusal leaves what is kept in the holder, for the next run.
+// TestReinstallChecksLast checks that the caller's check sees what would be destroyed, and that its
+// error leaves the kept volumes in the holder for the next run.
 func TestReinstallChecksLast(t *testing.T) {
 	t.Parallel()
 
@@ -323,8 +321,8 @@ func TestReinstallChecksLast(t *testing.T) {
 	checkRebuilt(t, lab, c, guest, before, false)
 }
 
-// TestReinstallWithPendingChanges: a change of a kept mount point that waits for the
-// next start is dropped before the stop, which would apply it.
+// TestReinstallWithPendingChanges checks that a pending change to a kept mount point is reverted
+// before the stop, which would apply it.
 func TestReinstallWithPendingChanges(t *testing.T) {
 	t.Parallel()
 
@@ -352,7 +350,7 @@ func TestReinstallWithPendingChanges(t *testing.T) {
 	}
 }
 
-// meanwhile runs something before the first request that it is for.
+// meanwhile runs a function before the first matching request.
 type meanwhile struct {
 	next http.RoundTripper
 	when func(*http.Request) bool
@@ -367,8 +365,8 @@ func (b *meanwhile) RoundTrip(req *http.Request) (*http.Response, error) {
 	return b.next.RoundTrip(req)
 }
 
-// TestReinstallAdoptsAHolder: another run makes the holder after this one has
-// looked for it. No second one is made.
+// TestReinstallAdoptsAHolder has another run create the holder after this one checked for it. No
+// second holder is created.
 func TestReinstallAdoptsAHolder(t *testing.T) {
 	t.Parallel()
 
@@ -390,7 +388,7 @@ func TestReinstallAdoptsAHolder(t *testing.T) {
 	checkRebuilt(t, lab, c, guest, before, false)
 }
 
-// TestReinstallOfAHalfMade: a stub that nobody works on is told as such.
+// TestReinstallOfAHalfMade checks that a stub without a running task is reported as a stale lock.
 func TestReinstallOfAHalfMade(t *testing.T) {
 	t.Parallel()
 
@@ -414,7 +412,8 @@ func TestReinstallOfAHalfMade(t *testing.T) {
 	}
 }
 
-// TestHolderUnderAFormerName: the cluster lists a holder as the container that had its id before.
+// TestHolderUnderAFormerName covers a holder that the cluster lists under the name of the container
+// that had its VMID before.
 func TestHolderUnderAFormerName(t *testing.T) {
 	t.Parallel()
 
@@ -443,8 +442,8 @@ func TestHolderUnderAFormerName(t *testing.T) {
 	}
 }
 
-// TestNamelessIsNoHolder: the cluster lists a new container without its name. Were that
-// enough for a doubt, the refresh of each other container would list the cluster anew.
+// TestNamelessIsNoHolder covers a new container that the cluster lists without a name. Treating it
+// as a possible holder would make every other container's refresh list the cluster again.
 func TestNamelessIsNoHolder(t *testing.T) {
 	t.Parallel()
 

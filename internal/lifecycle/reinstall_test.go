@@ -18,23 +18,22 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// labSpeed is how much faster than PVE the lab works here.
+// labSpeed is how much faster than PVE the lab runs in these tests.
 const labSpeed = 5000
 
-// errKilled is what a run sees of the network after it was killed.
+// errKilled is the error of every request after a run was killed.
 var errKilled = errors.New("killed")
 
-// aim is the request at which a run is to end.
+// aim selects the request at which a run is killed.
 type aim struct {
 	at int
-	// after lets PVE do it, and loses the answer.
+	// after lets PVE process the request, and drops the response.
 	after bool
-	// changes counts nothing but the requests that change something.
+	// changes counts only the requests that change something.
 	changes bool
 }
 
-// killer ends a run at its n-th request: before PVE hears of it, or after PVE has
-// answered.
+// killer kills a run at its nth request, either before PVE receives it or after PVE responds.
 type killer struct {
 	aim
 
@@ -43,7 +42,7 @@ type killer struct {
 
 	mu    sync.Mutex
 	count int
-	// call is the request that was hit, "" where the run needed fewer.
+	// call is the request that was hit, or "" if the run needed fewer.
 	call string
 }
 
@@ -61,7 +60,8 @@ func (k *killer) RoundTrip(req *http.Request) (*http.Response, error) {
 	return nil, errKilled
 }
 
-// counted counts a request: it is the one that is hit, or the run is over.
+// counted counts a request, and reports whether it is the one to hit and whether the run is already
+// dead.
 func (k *killer) counted(req *http.Request) (hit, over bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -78,7 +78,7 @@ func (k *killer) counted(req *http.Request) (hit, over bool) {
 	return true, false
 }
 
-// labClient is a client of a lab with all rights.
+// labClient returns a lab client with all privileges.
 func labClient(t *testing.T, lab *pvelab.Lab, around ...func(http.RoundTripper) http.RoundTripper) *proxmox.Client {
 	t.Helper()
 	id, secret := lab.Token("full")
@@ -101,7 +101,7 @@ func startLab(t *testing.T, version string) *pvelab.Lab {
 	return labtest.Start(t, pvelab.Options{Version: version, Speed: labSpeed, NoTemplates: true})
 }
 
-// database makes a running container with two mount points, of which one is kept.
+// database creates a running container with two mount points, one of which is kept.
 func database(t *testing.T, c *proxmox.Client) proxmox.Guest {
 	t.Helper()
 	created, err := CreateContainer(t.Context(), c, ContainerSpec{
@@ -138,7 +138,7 @@ func TestReinstall(t *testing.T) {
 		guest := database(t, c)
 		before := lab.Contents(guest.VMID)
 		spec := rebuilt(guest)
-		spec.New.Settings["protection"] = "1" // For the caller to write, when mp0 is back.
+		spec.New.Settings["protection"] = "1" // The caller writes this once mp0 is back.
 		done, err := Reinstall(t.Context(), c, spec)
 		pvetest.NoError(t, err)
 		if done.Guest.VMID != guest.VMID || done.Guest.UID != pvetest.UIDA {
@@ -148,7 +148,7 @@ func TestReinstall(t *testing.T) {
 	})
 }
 
-// checkRebuilt holds the lab against what a reinstallation has to leave behind.
+// checkRebuilt checks that the lab is in the state that a reinstall must leave.
 func checkRebuilt(t *testing.T, lab *pvelab.Lab, c *proxmox.Client, guest proxmox.Guest, before map[string]string, rests bool) {
 	t.Helper()
 	after := lab.Contents(guest.VMID)
@@ -174,8 +174,7 @@ func checkRebuilt(t *testing.T, lab *pvelab.Lab, c *proxmox.Client, guest proxmo
 	}
 }
 
-// remaining are the guests that there are once PVE has destroyed those that a
-// killed run had it destroy.
+// remaining lists the guests once PVE has finished the destroys that a killed run started.
 func remaining(t *testing.T, c *proxmox.Client) []proxmox.Resource {
 	t.Helper()
 	for {
@@ -188,10 +187,9 @@ func remaining(t *testing.T, c *proxmox.Client) []proxmox.Resource {
 	}
 }
 
-// TestReinstallKilled kills a reinstallation at each of its requests, before PVE has
-// heard it, and at each that changes something, before and after: the kept volume is
-// in the configuration of a container at any time, and the next run finishes the job.
-// The marker of the one made anew tells whether it ran.
+// TestReinstallKilled kills a reinstall before each request, and both before and after each request
+// that changes something. The kept volume must always be in a container's configuration, and the
+// next run must finish the job. The new container's marker records whether the old one was running.
 func TestReinstallKilled(t *testing.T) {
 	t.Parallel()
 
@@ -222,7 +220,7 @@ func TestReinstallKilled(t *testing.T) {
 	}
 }
 
-// reinstallCalls are the changes that a reinstallation makes.
+// reinstallCalls are the mutating requests of a reinstall.
 var reinstallCalls = []string{
 	"POST /nodes/pve1/lxc",
 	"POST /nodes/pve1/lxc/20000/status/shutdown",
@@ -233,7 +231,7 @@ var reinstallCalls = []string{
 	"DELETE /nodes/pve1/lxc/20001",
 }
 
-// killReinstall names the request that was hit, "" when the run needed fewer.
+// killReinstall returns the request that was hit, or "" if the run needed fewer.
 func killReinstall(t *testing.T, to aim, stopped bool) string {
 	t.Helper()
 	lab := startLab(t, "9.2")
@@ -271,7 +269,7 @@ func killReinstall(t *testing.T, to aim, stopped bool) string {
 	return k.call
 }
 
-// holderOf names the container of ours that has a volume with these contents.
+// holderOf returns the managed container that has a volume with these contents.
 func holderOf(t *testing.T, lab *pvelab.Lab, content string) string {
 	t.Helper()
 	for vmid := 20000; vmid < 20010; vmid++ {

@@ -10,17 +10,17 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// testRange is the range of guest ids of the clients under test.
+// testRange is the VMID range of the clients under test.
 var testRange = proxmox.VMIDRange{First: 10000, Last: 10009}
 
-// script is a client of a PVE that expects exactly these calls in this order.
+// script returns a client for a fake PVE that expects exactly these requests, in order.
 func script(t *testing.T, steps ...pvetest.Step) *proxmox.Client {
 	t.Helper()
 	return fakeClient(t, pvetest.Play(t, steps...))
 }
 
-// withoutOperations answers [proxmox.Client.Operations] for a node on which no task runs. What is
-// done when one does is tested against the lab.
+// withoutOperations responds to [proxmox.Client.Operations] as a node with no running tasks.
+// Behavior with running tasks is tested against the lab.
 func withoutOperations(handler http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.RawQuery != "limit=10000&source=active" {
@@ -31,8 +31,8 @@ func withoutOperations(handler http.Handler) http.Handler {
 	})
 }
 
-// fakeClient is a client of a PVE that lives in the handler. It never really
-// sleeps, and makes every call once.
+// fakeClient returns a client for a PVE implemented by handler. It never really sleeps, and sends
+// each request once.
 func fakeClient(t *testing.T, handler http.Handler, change ...func(*proxmox.Options)) *proxmox.Client {
 	t.Helper()
 	endpoint, ca := pvetest.Serve(t, pvetest.Quorate(withoutOperations(handler)))
@@ -54,7 +54,7 @@ func ourGuest() proxmox.Guest {
 	return proxmox.Guest{Kind: guestconfig.KindVM, VMID: 10000, Node: "pve1", UID: pvetest.UIDA, SMBIOSUUID: pvetest.UUID, CTime: pvetest.CTime}
 }
 
-// tire has the context end as soon as the client waits for something.
+// tire returns a context that is canceled as soon as the client sleeps.
 func tire(t *testing.T, c *proxmox.Client) context.Context {
 	t.Helper()
 	return c.Clock.(*pvetest.IdleClock).Tire(t)

@@ -15,7 +15,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// asRoot makes a call in the lab, with parameters given as name and value in turn.
+// asRoot sends a request to the lab, with parameters given as name/value pairs.
 func asRoot(t *testing.T, lab *pvelab.Lab, method, path string, pairs ...string) any {
 	t.Helper()
 	params := map[string]string{}

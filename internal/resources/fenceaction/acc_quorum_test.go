@@ -11,8 +11,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestAccWithoutQuorum has a first endpoint that is cut off and goes on answering,
-// while guests are made, moved and started behind its back.
+// TestAccWithoutQuorum partitions the first endpoint, which keeps responding while guests are
+// created, moved and started on the other nodes.
 func TestAccWithoutQuorum(t *testing.T) {
 	t.Parallel()
 
@@ -61,7 +61,7 @@ resource "proxmox_fence_action" "test" {
 	write(quorate, "", 2, "")
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 
-	// Through the cut node alone nothing is lost and nothing is proven.
+	// With only the partitioned node, nothing is dropped from the state and nothing is verified.
 	write(cut, "", 2, "")
 	output := acctest.MustRun(t, workspace, "apply", "-refresh-only", "-auto-approve")
 	if n := strings.Count(acctest.Unwrap(output), "Refresh skipped"); n != 1 {
@@ -75,7 +75,7 @@ resource "proxmox_fence_action" "test" {
 		t.Errorf("a plan without a change: %v\n%s", err, output)
 	}
 
-	// What would change something is refused in the plan.
+	// Any change is rejected at plan time.
 	for what, more := range map[string]string{
 		"a new VM": "", "a new fence": "resource \"proxmox_fence_action\" \"new\" {\n action = \"vm.stop\"\n vmid = 102\n node = \"pve1\"\n foreign = true\n}",
 	} {
@@ -89,7 +89,7 @@ resource "proxmox_fence_action" "test" {
 		}
 	}
 
-	// With another endpoint everything goes on.
+	// With a fallback endpoint, everything works.
 	write(cut, fmt.Sprintf("fallback_endpoints = [%q]", quorate), 3, "")
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	wantFence("lapsed")

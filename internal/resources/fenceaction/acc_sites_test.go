@@ -15,8 +15,8 @@ import (
 
 const standIn = 20001
 
-// TestAccFence_twoSites moves a service from one cluster to another, as
-// examples/two-sites writes it: one lab is 8.4, the other 9.2.
+// TestAccFence_twoSites moves a service between two clusters with examples/two-sites. One lab is
+// 8.4, the other 9.2.
 func TestAccFence_twoSites(t *testing.T) {
 	t.Parallel()
 
@@ -71,7 +71,7 @@ func TestAccFence_twoSites(t *testing.T) {
 	mustApply("dc2")
 	want("moved", "stopped", "running")
 
-	// On the way back dc1 waits for dc2, however long that takes to stop.
+	// On failback, dc1 waits for dc2 however long that takes to stop.
 	held, err := dc2.Lab.Faults().AddTask(pvelab.TaskFault{Type: "qmshutdown", Hold: true})
 	acctest.Must(t, err)
 	done := make(chan error, 1)
@@ -93,7 +93,7 @@ func TestAccFence_twoSites(t *testing.T) {
 	want("back", "running", "stopped")
 }
 
-// replicate has the stand-in's disks copied once.
+// replicate replicates the standby's disks once.
 func replicate(t *testing.T, target *acctest.Target) {
 	t.Helper()
 

@@ -25,12 +25,12 @@ func TestMain(m *testing.M) { acctest.Main(m) }
 
 const (
 	address = "proxmox_fence_action.test"
-	// stranger is the id of the lab's VM that is fenced.
+	// stranger is the VMID of the unmanaged VM that is fenced in the lab.
 	stranger = 101
 )
 
-// site is a target with a running VM that the provider does not own. In a cluster that is
-// on another node than the one that answers.
+// site is a target with a running, unmanaged VM. In a cluster, the VM is not on the endpoint's
+// node.
 type site struct {
 	*acctest.Target
 	vmid int
@@ -49,7 +49,7 @@ func newSite(t *testing.T, target *acctest.Target) site {
 	return s
 }
 
-// labSite is a site for a test that a real node cannot bear.
+// labSite returns a site for a test that cannot run on a real node.
 func labSite(t *testing.T, reason, version string) site {
 	t.Helper()
 	return newSite(t, acctest.OnlyLab(t, reason, pvelab.Options{Version: version, Speed: 200}))
@@ -73,7 +73,7 @@ resource "proxmox_fence_action" "test" {
 `, s.node, body)
 }
 
-// stop is a fence that stops the VM.
+// stop returns the configuration of a fence that stops the VM.
 func (s site) stop(more string) string {
 	return s.fence(fmt.Sprintf("action = \"vm.stop\"\nvmid = %d\n%s", s.vmid, more))
 }
@@ -82,7 +82,7 @@ func is(attribute, value string) statecheck.StateCheck {
 	return statecheck.ExpectKnownValue(address, tfjsonpath.New(attribute), knownvalue.StringExact(value))
 }
 
-// power waits for a VM's power: HA takes its time.
+// power waits for a VM's power state, because HA acts with a delay.
 func power(t *testing.T, hand *byhand.Hand, vmid int, want string) {
 	t.Helper()
 
@@ -106,8 +106,7 @@ func empty() resource.ConfigPlanChecks {
 	return resource.ConfigPlanChecks{PreApply: []plancheck.PlanCheck{plancheck.ExpectEmptyPlan()}}
 }
 
-// TestAccFence_stop goes through the life of a fence: performed, proven again,
-// lapsed and shown, performed again, brought back.
+// TestAccFence_stop covers a fence that is performed, verified, lapsed, repeated and undone.
 func TestAccFence_stop(t *testing.T) {
 	t.Parallel()
 
@@ -137,8 +136,7 @@ func TestAccFence_stop(t *testing.T) {
 	}, pvelab.Options{Speed: 200})
 }
 
-// TestAccFence_ha holds that a VM which HA starts again makes the fence lapse,
-// and that the plan shows it.
+// TestAccFence_ha checks that the fence lapses when HA restarts the VM, and that the plan shows it.
 func TestAccFence_ha(t *testing.T) {
 	t.Parallel()
 	acctest.NeedLab(t, "HA would arm the watchdog of a node that others use")
@@ -169,7 +167,7 @@ func TestAccFence_ha(t *testing.T) {
 	})
 }
 
-// TestAccFence_links cuts a running VM off and takes its link up again.
+// TestAccFence_links takes a running VM's link down and brings it up again.
 func TestAccFence_links(t *testing.T) {
 	t.Parallel()
 
@@ -196,7 +194,7 @@ func TestAccFence_links(t *testing.T) {
 	power(t, target.Hand, target.vmid, "running")
 }
 
-// TestAccFence_node shuts a node down: it is unknown then, never fenced.
+// TestAccFence_node shuts a node down. The state is then unknown, never fenced.
 func TestAccFence_node(t *testing.T) {
 	t.Parallel()
 	acctest.NeedLab(t, "a node is shut down")
@@ -215,7 +213,7 @@ func TestAccFence_node(t *testing.T) {
 	})
 }
 
-// TestAccFence_refused holds that a refusal says why and leaves the VM running.
+// TestAccFence_refused checks that a rejection gives the reason and leaves the VM running.
 func TestAccFence_refused(t *testing.T) {
 	t.Parallel()
 
@@ -242,9 +240,9 @@ func TestAccFence_refused(t *testing.T) {
 	power(t, target.Hand, target.vmid, "running")
 }
 
-// TestAccFence_halfway has a fence run out of time when it has begun: it is in
-// state, tainted, the next apply replaces it without starting the VM, and the VM
-// comes back in the end. A lapse is in every plan meanwhile.
+// TestAccFence_halfway times a fence out partway. It stays in the state, tainted; the next apply
+// replaces it without starting the VM; and the VM is restored in the end. Meanwhile, every plan
+// reports a lapse.
 func TestAccFence_halfway(t *testing.T) {
 	t.Parallel()
 
@@ -252,7 +250,7 @@ func TestAccFence_halfway(t *testing.T) {
 	ctx := context.Background()
 	workspace := target.Workspace(t)
 	const unfence = "unfence_on_destroy = true\ntimeout = %q"
-	acctest.Must(t, workspace.Write(target.stop(fmt.Sprintf(unfence, "20s")))) // A busy machine has to get to the stop.
+	acctest.Must(t, workspace.Write(target.stop(fmt.Sprintf(unfence, "20s")))) // Long enough for a busy machine to reach the stop.
 	held, err := target.Lab.Faults().AddTask(pvelab.TaskFault{Type: "qmstop", Hold: true})
 	acctest.Must(t, err)
 	output, err := workspace.Apply(ctx)

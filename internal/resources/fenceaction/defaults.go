@@ -7,16 +7,16 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
-// keepDefault plans an attribute that the configuration omits: null, unless the state holds
-// its default. The first release wrote defaults into the state, and they are no diff.
+// keepDefault plans an omitted attribute as null, unless the state has its default. The first
+// release wrote defaults to the state, and they must not cause a diff.
 type keepDefault struct {
-	// duration is the default of a duration. That of a flag is false.
+	// duration is the default of a duration attribute. A flag's default is false.
 	duration string
 }
 
 // Description implements [planmodifier.Describer].
 func (keepDefault) Description(context.Context) string {
-	return "A default value in the state is no diff."
+	return "A default value in the state causes no diff."
 }
 
 // MarkdownDescription implements [planmodifier.Describer].

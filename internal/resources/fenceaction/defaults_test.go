@@ -7,7 +7,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestDefaultsInStateAreNoDiff: the first release wrote the defaults into the state.
+// TestDefaultsInStateAreNoDiff covers states of the first release, which stored the defaults.
 func TestDefaultsInStateAreNoDiff(t *testing.T) {
 	t.Parallel()
 

@@ -14,7 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/fencing"
 )
 
-// model is a proxmox_fence_action.
+// model is the data of a proxmox_fence_action.
 type model struct {
 	fenceconfig.Request
 
@@ -29,7 +29,7 @@ type model struct {
 	Before   types.Object `tfsdk:"before"`
 }
 
-// target tells what is fenced, whoever fences it.
+// target identifies what is fenced, independent of the resource that fences it.
 func (m *model) target() string {
 	slots := []string{}
 	for _, slot := range m.NICs.Elements() {
@@ -39,7 +39,7 @@ func (m *model) target() string {
 	return fmt.Sprint(m.Action.ValueString(), m.Node.ValueString(), m.VMID.ValueInt64(), slots)
 }
 
-// found takes in what a proof found.
+// found stores the result of a verification.
 func (m *model) found(ctx context.Context, proof fencing.Proof, diags *diag.Diagnostics) {
 	m.State = types.StringValue(string(proof.State))
 	reasons := proof.Reasons
@@ -57,14 +57,14 @@ func (m *model) found(ctx context.Context, proof fencing.Proof, diags *diag.Diag
 	diags.Append(problems...)
 }
 
-// performed takes in a proof with the time of the fence.
+// performed stores the result of a verification and the time of the fence.
 func (m *model) performed(ctx context.Context, proof fencing.Proof, diags *diag.Diagnostics) {
 	m.found(ctx, proof, diags)
 	m.FencedAt = types.StringValue(proof.At.UTC().Format(time.RFC3339))
 }
 
-// failed notes a fence that failed when it had begun, or that was to resume one:
-// whether it holds is not known, and it never was performed to its end.
+// failed records a fence that failed partway, or failed to resume an earlier one. Its state is
+// unknown, and fenced_at is null.
 func (m *model) failed(ctx context.Context, err error, diags *diag.Diagnostics) {
 	proof := fencing.Proof{State: fencing.Unknown, Reasons: []string{err.Error()}}
 	var unproven *fencing.UnprovenError
@@ -75,7 +75,7 @@ func (m *model) failed(ctx context.Context, err error, diags *diag.Diagnostics) 
 	m.FencedAt = types.StringNull()
 }
 
-// unknown leaves open what performing the fence will tell.
+// unknown marks the results of performing the fence as unknown.
 func (m *model) unknown() {
 	m.State, m.FencedAt = types.StringUnknown(), types.StringUnknown()
 	m.Reasons, m.Checks = types.ListUnknown(types.StringType), types.MapUnknown(types.BoolType)

@@ -18,7 +18,7 @@ import (
 
 var scope = protocol.Object{"fence_scope": protocol.Object{"vmids": []any{101, 102}, "nodes": []any{"pve2"}}}
 
-// bench is a lab with VM 101 running on pve2, and a provider in this process.
+// bench is a lab with VM 101 running on pve2, and an in-process provider.
 type bench struct{ *protocol.Lab }
 
 func newBench(t *testing.T, version string) *bench {
@@ -30,7 +30,7 @@ func newBench(t *testing.T, version string) *bench {
 	return b
 }
 
-// next is another run of the provider, as the CLI begins for each plan and apply.
+// next starts a new provider instance, as the CLI does for each plan and apply.
 func (b *bench) next(t *testing.T) *protocol.Server {
 	t.Helper()
 
@@ -61,8 +61,7 @@ func (b *bench) wantPower(t *testing.T, when string, vmid int, want string) {
 	}
 }
 
-// wantStarts holds that guests were started so often, setting the lab up
-// included.
+// wantStarts checks the number of guest starts, including those of the lab's setup.
 func (b *bench) wantStarts(t *testing.T, want int) {
 	t.Helper()
 	if n := b.Counters().Snapshot().Requests["POST /nodes/{node}/qemu/{vmid}/status/start"]; n != want {
@@ -77,8 +76,7 @@ func ok(t *testing.T, diagnostics protocol.Diagnostics) {
 	}
 }
 
-// beforeOf are the ids of the guests in a fence's memory, with what HA was asked
-// for.
+// beforeOf formats the guests in a fence's before attribute, with their requested HA states.
 func beforeOf(state protocol.Object) string {
 	held, _ := state["before"].(protocol.Object)
 	guests, _ := held["guests"].([]any)
@@ -98,8 +96,8 @@ func stopOf(more protocol.Object) protocol.Object {
 	return config
 }
 
-// TestFenceLapseIsTold holds that each refresh of a fence that has lapsed says so,
-// and that it is left alone until triggers change or refence is set.
+// TestFenceLapseIsTold checks that every refresh warns about a lapsed fence, and that it is not
+// repeated until triggers change or refence is set.
 func TestFenceLapseIsTold(t *testing.T) {
 	t.Parallel()
 
@@ -124,8 +122,8 @@ func TestFenceLapseIsTold(t *testing.T) {
 	})
 }
 
-// outlasted is a fence whose time has run out where it says these words. prepare sees to it
-// that it has to wait there.
+// outlasted returns a fence that timed out with diagnostics containing words. prepare makes it
+// block at that point.
 func outlasted(t *testing.T, version string, config protocol.Object, prepare func(*bench, *protocol.Resource), words ...string) (b *bench, fence *protocol.Resource) {
 	t.Helper()
 
@@ -142,8 +140,7 @@ func outlasted(t *testing.T, version string, config protocol.Object, prepare fun
 	return b, fence
 }
 
-// release lets the tasks that are held go on, and waits for their end: they have their
-// guests' locks.
+// release lets the held tasks continue and waits for them, because they hold their guests' locks.
 func (b *bench) release(t *testing.T) {
 	t.Helper()
 
@@ -159,10 +156,10 @@ func (b *bench) release(t *testing.T) {
 	t.Fatal("the tasks do not end")
 }
 
-// TestFenceFailsHalfway has a fence run out of time when it has begun: what it
-// took stays in state, the next one goes on from there, nothing is started in
-// between, and all of it is brought back in the end. With create_before_destroy
-// the next one cannot know, and what is not brought back is told.
+// TestFenceFailsHalfway times a fence out partway. What it stopped stays in the state, the
+// replacement resumes it without starting anything, and everything is restored in the end. With
+// create_before_destroy the replacement cannot know about it, and a warning lists what will not be
+// restored.
 func TestFenceFailsHalfway(t *testing.T) {
 	t.Parallel()
 
@@ -203,7 +200,7 @@ func TestFenceFailsHalfway(t *testing.T) {
 	}
 }
 
-// TestFenceHalfwayIsBroughtBack destroys a fence that failed when it had begun.
+// TestFenceHalfwayIsBroughtBack destroys a fence that failed partway.
 func TestFenceHalfwayIsBroughtBack(t *testing.T) {
 	t.Parallel()
 
@@ -218,15 +215,15 @@ func TestFenceHalfwayIsBroughtBack(t *testing.T) {
 		b.Faults().HangHA(false)
 		power(t, b.Hand, stranger, "stopped")
 		fence.HandTo(b.next(t))
-		fence.State["timeout"] = "2m" // HA may stop the VM once more, and is asked again later.
-		fence.Forget(t)               // Nothing but that the state had another one.
+		fence.State["timeout"] = "2m" // HA may stop the VM once more, and the start is then repeated.
+		fence.Forget(t)               // The only change is the timeout in the state.
 		ok(t, fence.Apply(t, nil))
 		power(t, b.Hand, stranger, "running")
 	})
 }
 
-// TestFenceRefusedLeavesNoState holds that a refusal is kept nowhere, but does not
-// lose what an earlier attempt has taken.
+// TestFenceRefusedLeavesNoState checks that a rejected fence is not saved, but keeps the record of
+// what an earlier attempt stopped.
 func TestFenceRefusedLeavesNoState(t *testing.T) {
 	t.Parallel()
 
@@ -246,8 +243,8 @@ func TestFenceRefusedLeavesNoState(t *testing.T) {
 	}
 }
 
-// TestFenceUpdateFails holds that what a fence took is kept where it fails when it
-// is performed again, and that the next apply performs it again.
+// TestFenceUpdateFails checks that a failed repeat keeps the record of what the fence stopped, and
+// that the next apply tries again.
 func TestFenceUpdateFails(t *testing.T) {
 	t.Parallel()
 
@@ -266,8 +263,8 @@ func TestFenceUpdateFails(t *testing.T) {
 	fence.State.Want(t, protocol.Object{"state": "fenced"})
 }
 
-// TestFenceMovesToAnotherTarget holds that a fence is lifted when another one takes
-// its place in the configuration, also where that one's target is fenced already.
+// TestFenceMovesToAnotherTarget checks that a fence is undone when its target changes, even if the
+// new target is already fenced.
 func TestFenceMovesToAnotherTarget(t *testing.T) {
 	t.Parallel()
 

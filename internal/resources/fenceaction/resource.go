@@ -1,5 +1,5 @@
-// Package fenceaction is proxmox_fence_action, which fences a guest or a node and
-// proves it.
+// Package fenceaction implements proxmox_fence_action, which fences a guest or a node and verifies
+// the result.
 package fenceaction
 
 import (
@@ -24,9 +24,8 @@ var (
 	_ resource.ResourceWithValidateConfig = (*Resource)(nil)
 )
 
-// privateResumed is the key, in the private state of a plan, that tells the
-// deletion of the fence that is replaced which target its successor resumes: one
-// of another target is lifted as ever.
+// privateResumed is a key in a plan's private state. It tells the deletion of a replaced fence
+// which target its replacement resumes. A fence of another target is deleted as usual.
 const privateResumed = "resumed"
 
 // Resource is proxmox_fence_action.
@@ -35,7 +34,7 @@ type Resource struct{ tfbase.ResourceBase }
 // New returns the resource.
 func New() resource.Resource { return &Resource{tfbase.ResourceBase{Name: "fence_action"}} }
 
-// ValidateConfig refuses attributes that do not fit the action.
+// ValidateConfig rejects attributes that do not apply to the action.
 func (r *Resource) ValidateConfig(ctx context.Context, req resource.ValidateConfigRequest, resp *resource.ValidateConfigResponse) {
 	config := tfbase.Get[model](ctx, req.Config, &resp.Diagnostics)
 	if !resp.Diagnostics.HasError() {
@@ -43,8 +42,8 @@ func (r *Resource) ValidateConfig(ctx context.Context, req resource.ValidateConf
 	}
 }
 
-// ModifyPlan refuses what the fence scope does not allow, and plans the fence
-// again where triggers have changed or a lapsed one is to be performed again.
+// ModifyPlan rejects a target outside the fence scope. It plans to repeat the fence if triggers
+// changed, or if it has lapsed and refence is set.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	var plan, state model
 	if req.Plan.Raw.IsNull() {
@@ -72,7 +71,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 }
 
-// checkPrivileges refuses a fence that the token certainly may not perform.
+// checkPrivileges rejects a fence for which the token certainly lacks a privilege.
 func (r *Resource) checkPrivileges(ctx context.Context, plan model, diags *diag.Diagnostics) {
 	if r.Ready() && !diags.HasError() && r.Data.RequireQuorum(ctx, diags) {
 		plan.CheckPrivileges(ctx, r.Data.Client, diags)
@@ -88,7 +87,7 @@ func warnForgotten(ctx context.Context, state model, diags *diag.Diagnostics) {
 			"unfence_on_destroy = true first.", list(readTaken(ctx, state.Before, diags))))
 }
 
-// list names what a fence took.
+// list formats the guests and links that a fence stopped.
 func list(before fencing.Before) string {
 	var all []string
 	for _, g := range before.Guests {
@@ -96,29 +95,29 @@ func list(before fencing.Before) string {
 	}
 	all = append(all, before.LinksUp...)
 	if len(all) == 0 {
-		return "nothing ran"
+		return "nothing was running"
 	}
 	return strings.Join(all, ", ")
 }
 
-// planResumption has a new fence go on from one of the same target that it
-// replaces, which its refresh has just read: one that failed when it had begun is
-// tainted, and the CLI hands the new one nothing of it.
+// planResumption makes a new fence resume the one with the same target that it replaces, which the
+// refresh has just read. A fence that failed partway is tainted, and the CLI passes none of its
+// state to the replacement.
 func (r *Resource) planResumption(ctx context.Context, plan model, resp *resource.ModifyPlanResponse) {
 	if target := plan.target(); r.Data != nil && !r.Data.Fences.Seen(target).IsEmpty() {
 		tfbase.SetPrivate(ctx, resp.Private, privateResumed, target, &resp.Diagnostics)
 	}
 }
 
-// again reports whether an update performs the fence.
+// again reports whether an update repeats the fence.
 func again(plan, state model) bool {
 	lapsed := state.State.ValueString() == string(fencing.Lapsed)
 	return !plan.Triggers.Equal(state.Triggers) || lapsed && plan.Refence.ValueBool()
 }
 
-// Create performs the fence. One that fails when it has begun is kept, tainted by
-// the CLI, with what it has taken: nothing relies on it, the next apply replaces
-// it, and nothing is forgotten. One that is refused leaves no state.
+// Create performs the fence. If it fails partway, the state records what it stopped and the CLI
+// taints it, so that no dependent proceeds and the next apply replaces it. A rejected fence leaves
+// no state.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	plan := tfbase.Get[model](ctx, req.Plan, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
@@ -130,8 +129,8 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	}
 }
 
-// perform fences, and takes into the plan the proof, or that it failed, and what
-// is to be brought back, of which earlier is known.
+// perform runs the fence and stores the result in plan: the proof or the failure, and what to
+// restore, merged with earlier.
 func (r *Resource) perform(ctx context.Context, plan *model, earlier fencing.Before, diags *diag.Diagnostics) fencing.Before {
 	client := r.Client(diags)
 	if diags.HasError() {
@@ -156,7 +155,7 @@ func (r *Resource) perform(ctx context.Context, plan *model, earlier fencing.Bef
 	return all
 }
 
-// warn tells of a fence that is less than proven and lasting.
+// warn adds a warning unless the fence is verified and durable.
 func warn(proof fencing.Proof, diags *diag.Diagnostics) {
 	reasons := strings.Join(proof.Reasons, "\n")
 	switch proof.State {
@@ -170,7 +169,7 @@ func warn(proof fencing.Proof, diags *diag.Diagnostics) {
 	}
 }
 
-// Read proves the fence again.
+// Read verifies the fence again.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	state, client := tfbase.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
 	if client == nil {
@@ -184,10 +183,10 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	case apierrors.IsUnavailable(err):
 		proof = fencing.Proof{State: fencing.Unknown, Reasons: []string{"no node responds: " + err.Error()}}
 	case err != nil:
-		explain.AddError(&resp.Diagnostics, "prove the fence again: "+fenceconfig.Doing(fence), err)
+		explain.AddError(&resp.Diagnostics, "verify the fence: "+fenceconfig.Doing(fence), err)
 		return
 	}
-	// A lapse is told each time: it is left alone, and must not be overlooked.
+	// Warn about a lapse on every refresh: it is not repaired, and must not be overlooked.
 	if proof.State == fencing.Lapsed || proof.State != fencing.State(state.State.ValueString()) {
 		warn(proof, &resp.Diagnostics)
 	}
@@ -196,9 +195,8 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
 
-// Update performs the fence again where that was planned; everything else is
-// only noted. One that fails keeps the triggers that it had, so that the next
-// apply performs it again.
+// Update repeats the fence if that was planned, and only stores other changes. After a failure it
+// keeps the old triggers, so that the next apply tries again.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	plan := tfbase.Get[model](ctx, req.Plan, &resp.Diagnostics)
 	state := tfbase.Get[model](ctx, req.State, &resp.Diagnostics)
@@ -214,8 +212,8 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 }
 
-// Delete brings back what ran, where that is asked for, and only forgets
-// otherwise. It lifts no fence that its successor holds.
+// Delete undoes the fence if unfence_on_destroy is set, and otherwise only removes it from the
+// state. It never undoes a fence that its replacement has taken over.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	state, client := tfbase.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
 	if client == nil {

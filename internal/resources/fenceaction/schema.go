@@ -78,7 +78,7 @@ func takenAttribute() schema.Attribute {
 				Computed: true, MarkdownDescription: "The guests.",
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 					"kind":         computed.String("`vm` or `container`."),
-					"vmid":         computed.Int64("The guest's id."),
+					"vmid":         computed.Int64("The guest's VMID."),
 					"ha_requested": computed.String("The guest's requested HA state, such as `started`. Empty if HA does not manage the guest, or the state cannot be read."),
 				}},
 			},
@@ -93,7 +93,7 @@ func flag(doc string) schema.Attribute {
 	}
 }
 
-// addTarget adds what to fence; another target is another fence.
+// addTarget adds the attributes that select the target. Changing the target forces replacement.
 func addTarget(all map[string]schema.Attribute) {
 	replaced := []planmodifier.String{stringplanmodifier.RequiresReplace()}
 	all["action"] = schema.StringAttribute{

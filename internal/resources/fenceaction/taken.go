@@ -13,7 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// taken is a [fencing.Before] in state.
+// taken is the state form of a [fencing.Before].
 type taken struct {
 	Guests  []takenGuest `tfsdk:"guests"`
 	LinksUp []string     `tfsdk:"links_up"`
@@ -25,7 +25,7 @@ type takenGuest struct {
 	HARequested string `tfsdk:"ha_requested"`
 }
 
-// kinds are the words for the kinds of guests.
+// kinds maps the kind attribute's values to guest kinds.
 var kinds = map[string]guestconfig.Kind{"vm": guestconfig.KindVM, "container": guestconfig.KindContainer}
 
 var takenTypes = map[string]attr.Type{
@@ -35,7 +35,7 @@ var takenTypes = map[string]attr.Type{
 	"links_up": types.ListType{ElemType: types.StringType},
 }
 
-// newTaken writes what a fence took; null where it took nothing.
+// newTaken converts before to its state form, which is null if it is empty.
 func newTaken(ctx context.Context, before fencing.Before, diags *diag.Diagnostics) types.Object {
 	if before.IsEmpty() {
 		return types.ObjectNull(takenTypes)
@@ -49,7 +49,7 @@ func newTaken(ctx context.Context, before fencing.Before, diags *diag.Diagnostic
 	return object
 }
 
-// readTaken reads what a fence took.
+// readTaken converts the before attribute to a [fencing.Before].
 func readTaken(ctx context.Context, object types.Object, diags *diag.Diagnostics) fencing.Before {
 	if object.IsNull() || object.IsUnknown() {
 		return fencing.Before{}
