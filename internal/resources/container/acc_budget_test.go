@@ -9,11 +9,11 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// fast makes the lab's tasks so short that what is left is the provider's own.
+// fast speeds up the lab's tasks so that only the provider's own time remains.
 const fast = 1000
 
-// TestAccContainer_refreshBudget refreshes a hundred containers on three nodes: one
-// call for each, one list of the cluster, one of each node.
+// TestAccContainer_refreshBudget refreshes a hundred containers on three nodes. It allows one call
+// per container, one cluster list, and one list per node.
 func TestAccContainer_refreshBudget(t *testing.T) {
 	acctest.Long(t, "makes a hundred containers")
 	target := newTarget(t, pvelab.Options{Speed: fast})
@@ -43,7 +43,7 @@ resource "proxmox_container" "many" {
 	}
 }
 
-// TestAccContainer_callBudget counts the calls of each operation besides polls.
+// TestAccContainer_callBudget counts the API calls of each operation, excluding polls.
 func TestAccContainer_callBudget(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t, pvelab.Options{Speed: fast})

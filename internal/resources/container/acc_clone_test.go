@@ -10,9 +10,9 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 )
 
-// makeSource makes a container that PVE can clone. On a real node that starts other
-// containers meanwhile, a new volume in a file may stay mounted for minutes, and every clone
-// fails with "Can't mount, would change RO state". So the container is made again then.
+// makeSource creates a container that PVE can clone. On a real node that is starting other
+// containers, a new file-backed volume may stay mounted for minutes, and every clone fails with
+// "Can't mount, would change RO state". The container is then recreated.
 func makeSource(t *testing.T, target *acctest.Target, source int) {
 	t.Helper()
 	ctx := context.Background()
@@ -35,8 +35,7 @@ func makeSource(t *testing.T, target *acctest.Target, source int) {
 	t.Fatalf("PVE does not clone %d", source)
 }
 
-// TestAccContainer_clone clones a container that somebody else has made, and leaves that as
-// it was.
+// TestAccContainer_clone clones an unmanaged container and leaves it unchanged.
 func TestAccContainer_clone(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)

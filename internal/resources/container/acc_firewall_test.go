@@ -11,7 +11,7 @@ import (
 )
 
 // TestAccContainer_reinstallKeepsDependants reinstalls a container whose firewall and ACL entry are
-// resources: in one apply, and with the provider killed before and after the new one exists.
+// resources: in one apply, and with the provider killed before and after the new container exists.
 func TestAccContainer_reinstallKeepsDependants(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)

@@ -13,8 +13,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// surrounded wants what HA and replication say of the container, as it is printed: the HA
-// resource's requested state and restarts, and each job's target and schedule.
+// surrounded checks the container's HA and replication settings, formatted as the HA resource's
+// requested state and restarts, then each job's target and schedule.
 func surrounded(t *testing.T, target *acctest.Target, vmid int, want string) {
 	t.Helper()
 	ctx := context.Background()
@@ -37,7 +37,7 @@ func surrounded(t *testing.T, target *acctest.Target, vmid int, want string) {
 	}
 }
 
-// onZFS is a container whose volumes can be replicated.
+// onZFS returns the configuration of a container whose volumes can be replicated.
 func onZFS(target *acctest.Target, template, body string) string {
 	return target.Provider() + fmt.Sprintf(`
 resource "proxmox_container" "test" {
@@ -50,14 +50,14 @@ resource "proxmox_container" "test" {
 `, template, body)
 }
 
-// planned wants an empty plan.
+// planned checks that the plan is empty.
 func planned(t *testing.T, workspace *cli.Workspace) {
 	t.Helper()
 	acctest.EmptyPlan(t, workspace)
 }
 
-// TestAccContainer_ha goes through the life of a container under HA and replication, which
-// a reinstallation keeps.
+// TestAccContainer_ha covers the life of a container under HA and replication, both of which
+// survive a reinstall.
 func TestAccContainer_ha(t *testing.T) {
 	t.Parallel()
 	acctest.NeedLab(t, "it takes ZFS")
@@ -90,8 +90,7 @@ func TestAccContainer_ha(t *testing.T) {
 	})
 }
 
-// TestAccContainer_haKilled kills the provider at each call about HA and replication, of a
-// reinstallation.
+// TestAccContainer_haKilled kills the provider at each HA and replication call of a reinstall.
 func TestAccContainer_haKilled(t *testing.T) {
 	acctest.Long(t, "reinstalls a container for every call")
 	target := acctest.OnlyLab(t, "it takes ZFS", pvelab.Options{Speed: 1000})

@@ -15,8 +15,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestAccContainer_killed kills CLI and provider at once while PVE is at work for a
-// reinstallation: PVE goes on, the data stays, and the next apply finishes the job.
+// TestAccContainer_killed kills the CLI and the provider together during each task of a reinstall.
+// PVE continues, the data is kept, and the next apply finishes the reinstall.
 func TestAccContainer_killed(t *testing.T) {
 	t.Parallel()
 	for name, task := range map[string]string{
@@ -36,7 +36,7 @@ func TestAccContainer_killed(t *testing.T) {
 			before := contents(target, target.First)
 			killReinstall(t, target, workspace, task)
 
-			// The state's lock is the dead process'.
+			// The killed process still holds the state lock.
 			acctest.MustRun(t, workspace, "apply", "-auto-approve", "-lock=false")
 			checkReinstalled(t, target, target.First, before)
 			acctest.EmptyPlan(t, workspace)
@@ -44,15 +44,14 @@ func TestAccContainer_killed(t *testing.T) {
 	}
 }
 
-// killReinstall has the container reinstalled, and kills the CLI and the provider when
-// they first ask after a task.
+// killReinstall starts a reinstall, and kills the CLI and the provider when they first poll task.
 func killReinstall(t *testing.T, target *acctest.Target, workspace *cli.Workspace, task string) {
 	t.Helper()
 	acctest.Must(t, workspace.Write(renewed(target)))
 	stopAt(t, target, workspace, ids(target, task), (*cli.Process).Kill)
 }
 
-// stopAt applies, stops that when it first asks after a task, and waits for PVE.
+// stopAt runs an apply, stops it when it first polls task, and waits for PVE.
 func stopAt(t *testing.T, target *acctest.Target, workspace *cli.Workspace, task string, stop func(*cli.Process) error) {
 	t.Helper()
 	if _, stopped := target.StopAt(t, workspace, proxy.Fault{Path: proxy.Polls(task)}, stop, "apply", "-auto-approve"); !stopped {
@@ -61,8 +60,8 @@ func stopAt(t *testing.T, target *acctest.Target, workspace *cli.Workspace, task
 	target.Settle(t)
 }
 
-// TestAccContainer_interrupted stops a creation with Ctrl-C while PVE unpacks: the
-// container is in the state, and the next apply finishes it.
+// TestAccContainer_interrupted interrupts a create with Ctrl-C while PVE unpacks. The container is
+// in the state, and the next apply finishes it.
 func TestAccContainer_interrupted(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)
@@ -82,8 +81,8 @@ func TestAccContainer_interrupted(t *testing.T) {
 	acctest.EmptyPlan(t, workspace)
 }
 
-// TestAccContainer_killedCreating kills a creation: nothing is in the state, and no
-// second container is made.
+// TestAccContainer_killedCreating kills a create. Nothing is in the state, and no second container
+// is created.
 func TestAccContainer_killedCreating(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)
@@ -102,8 +101,8 @@ func TestAccContainer_killedCreating(t *testing.T) {
 	acctest.EmptyPlan(t, workspace)
 }
 
-// TestAccContainer_killedCloning kills the provider after every change of a create that
-// clones a container and migrates it: one container is there in the end.
+// TestAccContainer_killedCloning kills the provider after every change of a create that clones and
+// migrates a container. Exactly one container exists in the end.
 func TestAccContainer_killedCloning(t *testing.T) {
 	acctest.Long(t, "clones a container for every change that a create makes")
 	target := acctest.OnlyLab(t, "it takes two nodes, each with a storage of its own for containers", pvelab.Options{Speed: fast})
@@ -119,7 +118,7 @@ resource "proxmox_container" "test" {
 `)
 }
 
-// killedMaking kills the provider after each change that makes a container on a node.
+// killedMaking kills the provider after each change while it creates a container on node.
 func killedMaking(t *testing.T, target *acctest.Target, node, configuration string) {
 	t.Helper()
 	workspace := target.Workspace(t)
@@ -135,8 +134,8 @@ func killedMaking(t *testing.T, target *acctest.Target, node, configuration stri
 	t.Logf("killed after each of %d changes", calls-1)
 }
 
-// TestAccContainer_killedMoving kills the provider after every change of an update that
-// stops a running container to move a volume: the next apply leaves it running.
+// TestAccContainer_killedMoving kills the provider after every change of an update that stops a
+// running container to move a volume. The next apply leaves it running.
 func TestAccContainer_killedMoving(t *testing.T) {
 	acctest.Long(t, "moves a volume for every change that this makes")
 	target := acctest.OnlyLab(t, "it takes two storages for containers", pvelab.Options{Speed: fast})
@@ -172,8 +171,8 @@ func TestAccContainer_killedMoving(t *testing.T) {
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 }
 
-// finishMaking applies until the container that a killed run has begun is in the state,
-// finished and the only one.
+// finishMaking applies until the container that a killed run started creating is in the state,
+// provisioned, and the only one.
 func finishMaking(t *testing.T, target *acctest.Target, workspace *cli.Workspace, want string) {
 	t.Helper()
 	output, err := workspace.Run(context.Background(), "apply", "-auto-approve")
@@ -194,23 +193,23 @@ func finishMaking(t *testing.T, target *acctest.Target, workspace *cli.Workspace
 		t.Errorf("there are %v, not one container", made)
 	}
 	for _, guest := range made {
-		if guest.VMID != vmidIn(t, workspace) { // Finished, and killed before its state was saved.
+		if guest.VMID != vmidIn(t, workspace) { // It was finished, but the run was killed before saving the state.
 			acctest.Must(t, target.Hand.Destroy(context.Background(), guest.VMID))
 		}
 	}
 	acctest.EmptyPlan(t, workspace)
 }
 
-// vmidIn is the id of the test's container in a workspace's state.
+// vmidIn returns the VMID of the test's container in a workspace's state.
 func vmidIn(t *testing.T, workspace *cli.Workspace) int {
 	t.Helper()
 	vmid, _ := acctest.Resource(t, workspace, address).Values["vmid"].(float64)
 	return int(vmid)
 }
 
-// TestAccContainer_killedAsItWas kills a reinstallation when nothing but the holder
-// is left to be destroyed, and breaks the last write of the next run: a container
-// whose power is not configured ends as it was, running or stopped.
+// TestAccContainer_killedAsItWas kills a reinstall when only the holder remains to be destroyed,
+// and fails the last write of the next run. A container whose power is not configured ends in its
+// previous state, running or stopped.
 func TestAccContainer_killedAsItWas(t *testing.T) {
 	t.Parallel()
 	for _, status := range []string{"running", "stopped"} {

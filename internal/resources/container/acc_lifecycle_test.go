@@ -54,8 +54,7 @@ const lifecycleAfter = `
   on_destroy = { unknown_disks = "destroy" }
 `
 
-// TestAccContainer_lifecycle goes once through everything that happens to a
-// container while it runs.
+// TestAccContainer_lifecycle covers each operation on a running container once.
 func TestAccContainer_lifecycle(t *testing.T) {
 	t.Parallel()
 	for _, version := range versions() {
@@ -117,7 +116,7 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 				}),
 			},
 			{
-				// Drift: what somebody changed by hand is put back in place.
+				// Drift: manual changes are reverted in place.
 				PreConfig: func() { byHand(t, target, vmid, byhand.Params{"cores": 3, "tags": "by-hand"}) },
 				Config:    changed(target),
 				ConfigPlanChecks: resource.ConfigPlanChecks{PreApply: []plancheck.PlanCheck{
@@ -129,7 +128,7 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 	})
 }
 
-// changed is the configuration after the change; its root volume is larger.
+// changed returns the updated configuration, which has a larger root volume.
 func changed(target *acctest.Target) string {
 	return target.Here(target.Provider() + `
 resource "proxmox_container" "test" {

@@ -9,7 +9,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestAccContainer_warned: a data volume about whose backup nobody decided.
+// TestAccContainer_warned checks the warning for a mount point that does not set backup.
 func TestAccContainer_warned(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)
@@ -25,7 +25,8 @@ func TestAccContainer_warned(t *testing.T) {
 	}
 }
 
-// TestAccContainer_privileged: only who may make privileged containers plans one.
+// TestAccContainer_privileged checks that planning a privileged container requires the privilege
+// for it.
 func TestAccContainer_privileged(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)
@@ -37,7 +38,7 @@ func TestAccContainer_privileged(t *testing.T) {
 	}
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 	if target.Lab == nil {
-		return // It has no token for which this is too much.
+		return // A real node has no token that lacks the privilege.
 	}
 
 	target.TokenID, target.TokenSecret = target.Lab.Token("least")
@@ -52,7 +53,7 @@ func TestAccContainer_privileged(t *testing.T) {
 	acctest.MustRun(t, least, "destroy", "-auto-approve")
 }
 
-// TestAccContainer_version: what PVE 8 does not know is refused in the plan.
+// TestAccContainer_version checks that the plan rejects settings that PVE 8 does not support.
 func TestAccContainer_version(t *testing.T) {
 	t.Parallel()
 	acctest.NeedLab(t, "it is about two versions of PVE")

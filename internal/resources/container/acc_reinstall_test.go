@@ -31,12 +31,12 @@ func databaseConfig(target *acctest.Target, template, trigger string) string {
 	return block(target, template, fmt.Sprintf(database, trigger))
 }
 
-// installed is the container at first, renewed it with another template and
-// another trigger: a real node may have one template only.
+// installed is the initial configuration, and renewed has another template and another trigger,
+// because a real node may have only one template.
 func installed(target *acctest.Target) string { return databaseConfig(target, oldTemplate, "1") }
 func renewed(target *acctest.Target) string   { return databaseConfig(target, newTemplate, "2") }
 
-// only is the id of the only container there is.
+// only returns the VMID of the only existing container.
 func only(t *testing.T, target *acctest.Target) int {
 	t.Helper()
 	ids := containers(t, target)
@@ -46,8 +46,8 @@ func only(t *testing.T, target *acctest.Target) int {
 	return ids[0]
 }
 
-// TestAccContainer_reinstall changes the template, then the trigger: one update in
-// place each, announced in the plan, with the data of mp0 kept.
+// TestAccContainer_reinstall changes the template, then the trigger. Each is one in-place update
+// that the plan announces and that keeps the data of mp0.
 func TestAccContainer_reinstall(t *testing.T) {
 	t.Parallel()
 	for _, version := range versions() {
@@ -61,11 +61,11 @@ func TestAccContainer_reinstall(t *testing.T) {
 			before := contents(target, vmid)
 			uid := acctest.Resource(t, workspace, address).Values["uid"]
 
-			// The last one is protected from then on, and gets its data back all the same.
+			// The last one also enables protection, and still gets its data back.
 			protected := block(target, newTemplate, fmt.Sprintf(database, `, trigger = "2"`)+"  protection = true\n")
 			for _, next := range []string{databaseConfig(target, newTemplate, "1"), protected} {
 				if next == databaseConfig(target, oldTemplate, "1") {
-					continue // A real node may have one template only.
+					continue // A real node may have only one template.
 				}
 				acctest.Must(t, workspace.Write(next))
 				plan := acctest.Unwrap(acctest.MustRun(t, workspace, "plan"))
@@ -95,7 +95,7 @@ func TestAccContainer_reinstall(t *testing.T) {
 	}
 }
 
-// versions are those of PVE that a test runs on: a real node has its own.
+// versions returns the PVE versions to test. A real node has only its own.
 func versions() []string {
 	if os.Getenv("PROXMOX_ENDPOINT") != "" {
 		return []string{"here"}
@@ -103,7 +103,8 @@ func versions() []string {
 	return []string{"9.2", "8.4"}
 }
 
-// contents is what a container's volumes hold, by slot. Of a real node no API tells.
+// contents returns the contents of a container's volumes, by slot. It is nil on a real node, which
+// has no API for that.
 func contents(target *acctest.Target, vmid int) map[string]string {
 	if target.Lab == nil {
 		return nil
@@ -111,8 +112,8 @@ func contents(target *acctest.Target, vmid int) map[string]string {
 	return target.Lab.Contents(vmid)
 }
 
-// checkReinstalled wants the same data on mp0, other data elsewhere, a finished
-// marker, and no second container.
+// checkReinstalled checks for the same data on mp0, new data elsewhere, a finished marker, and no
+// second container.
 func checkReinstalled(t *testing.T, target *acctest.Target, vmid int, before map[string]string) {
 	t.Helper()
 	if after := contents(target, vmid); after != nil {
@@ -134,8 +135,7 @@ func checkReinstalled(t *testing.T, target *acctest.Target, vmid int, before map
 	}
 }
 
-// broken are the calls of a reinstallation that change something. FIRST is the
-// container, SECOND the one that holds its volumes.
+// broken lists the mutating calls of a reinstall. FIRST is the container, SECOND its holder.
 var broken = []struct {
 	name, method, path string
 	skip               int
@@ -151,13 +151,13 @@ var broken = []struct {
 	{"starting", http.MethodPost, "/FIRST/status/start", 0},
 }
 
-// ids puts the test's own into a text that has FIRST and SECOND.
+// ids replaces FIRST and SECOND in text with the test's VMIDs.
 func ids(target *acctest.Target, text string) string {
 	return strings.NewReplacer("FIRST", strconv.Itoa(target.First), "SECOND", strconv.Itoa(target.First+1)).Replace(text)
 }
 
-// TestAccContainer_reinstallBroken breaks a reinstallation at each of its calls, once
-// for good: the data stays, and the next apply finishes the job.
+// TestAccContainer_reinstallBroken fails each call of a reinstall once, with an error that is not
+// retried. The data is kept, and the next apply finishes the reinstall.
 func TestAccContainer_reinstallBroken(t *testing.T) {
 	t.Parallel()
 	for _, call := range broken {
@@ -172,7 +172,8 @@ func TestAccContainer_reinstallBroken(t *testing.T) {
 
 			acctest.Must(t, workspace.Write(renewed(target)))
 			output, err := workspace.Run(context.Background(), "apply", "-auto-approve")
-			// The last write alone is made up for: the container is in the state, and runs.
+			// Only a failure of the last write is a warning: the container is in the state and
+			// running.
 			if warned := strings.Contains(acctest.Unwrap(output), "its marker could not be updated"); (err == nil) != (call.name == "finishing") || warned != (err == nil) {
 				t.Fatalf("the apply ended with %v:\n%s", err, output)
 			}
@@ -186,8 +187,8 @@ func TestAccContainer_reinstallBroken(t *testing.T) {
 	}
 }
 
-// TestAccContainer_reinstallAbandoned destroys what a broken reinstallation left, the
-// holder included.
+// TestAccContainer_reinstallAbandoned destroys what a failed reinstall left behind, including the
+// holder.
 func TestAccContainer_reinstallAbandoned(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)

@@ -11,8 +11,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// backedUp makes a container of nobody's outside of the provider's range, and a backup of it,
-// whose id it returns.
+// backedUp creates an unmanaged container outside the provider's range, backs it up, and returns
+// the backup's volume ID.
 func backedUp(t *testing.T, target *acctest.Target) (inner *acctest.Target, backup string) {
 	t.Helper()
 	ctx := context.Background()
@@ -48,7 +48,7 @@ resource "proxmox_container" "test" {
 `, name, target.Node, backup)
 }
 
-// TestAccContainer_restore makes a container from the backup of one that is still there.
+// TestAccContainer_restore restores a container from the backup of one that still exists.
 func TestAccContainer_restore(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)
@@ -75,8 +75,8 @@ func TestAccContainer_restore(t *testing.T) {
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 }
 
-// checkImport imports a container, and wants the next apply to take note of what it was made
-// from, which an import does not know.
+// checkImport imports a container, and checks that the next apply records its source, which an
+// import cannot know.
 func checkImport(t *testing.T, target *acctest.Target, configuration string, vmid int) {
 	t.Helper()
 	workspace := target.Workspace(t)
@@ -89,8 +89,8 @@ func checkImport(t *testing.T, target *acctest.Target, configuration string, vmi
 	}
 }
 
-// TestAccContainer_restoreKilled kills the provider after every change of a creation
-// from a backup: one container is there in the end.
+// TestAccContainer_restoreKilled kills the provider after every change of a restore. Exactly one
+// container exists in the end.
 func TestAccContainer_restoreKilled(t *testing.T) {
 	acctest.Long(t, "creates a container for every change that a create makes")
 	target, backup := backedUp(t, newTarget(t, pvelab.Options{Speed: fast}))

@@ -12,7 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/cli"
 )
 
-// oneStopped applies a container that is stopped, and returns its id too.
+// oneStopped applies a stopped container, and returns the workspace and its VMID.
 func oneStopped(t *testing.T, target *acctest.Target) (*cli.Workspace, int) {
 	t.Helper()
 	workspace := target.Workspace(t)
@@ -21,8 +21,8 @@ func oneStopped(t *testing.T, target *acctest.Target) (*cli.Workspace, int) {
 	return workspace, only(t, target)
 }
 
-// TestAccContainer_becameVM: the id of a container is a VM's now. The VM is left
-// alone, and another container is made.
+// TestAccContainer_becameVM gives a container's VMID to a VM. The VM is not touched, and a new
+// container is created.
 func TestAccContainer_becameVM(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)
@@ -47,8 +47,8 @@ func TestAccContainer_becameVM(t *testing.T) {
 	}
 }
 
-// TestAccContainer_becameContainer: the id of a VM is a container's now, which
-// proxmox_vm leaves alone.
+// TestAccContainer_becameContainer gives a VM's VMID to a container, which proxmox_vm does not
+// touch.
 func TestAccContainer_becameContainer(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)
@@ -76,8 +76,8 @@ resource "proxmox_vm" "test" {
 	}
 }
 
-// TestAccContainer_markerLost: a container without our marker is not changed, and one
-// that has lost it is named.
+// TestAccContainer_markerLost checks that a container that has lost its marker is reported and not
+// changed.
 func TestAccContainer_markerLost(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)
@@ -100,7 +100,7 @@ func TestAccContainer_markerLost(t *testing.T) {
 	}
 }
 
-// TestAccContainer_import imports by each form of id: the plan is empty.
+// TestAccContainer_import imports by each form of ID, and expects an empty plan.
 func TestAccContainer_import(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)
@@ -137,7 +137,7 @@ const lifecycleImported = `
   features     = { nesting = true }
 `
 
-// makeFirst makes a container by hand under the first id.
+// makeFirst manually creates a container with the first VMID.
 func makeFirst(t *testing.T, target *acctest.Target) {
 	t.Helper()
 	params := byhand.Params{"vmid": target.First, "ostemplate": target.Here(oldTemplate), "rootfs": target.Here("local-lvm:1"), "hostname": "stranger"}
@@ -149,8 +149,8 @@ func destroyByHand(t *testing.T, target *acctest.Target, vmid int) {
 	acctest.Must(t, target.Hand.Task(context.Background(), http.MethodDelete, fmt.Sprintf("/nodes/%s/lxc/%d", target.Node, vmid), nil))
 }
 
-// TestAccContainer_unknownVolumes: a volume that was added by hand blocks the
-// destruction, in the plan, until that is allowed.
+// TestAccContainer_unknownVolumes checks that a manually added volume blocks a destroy at plan
+// time, until on_destroy allows it.
 func TestAccContainer_unknownVolumes(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)

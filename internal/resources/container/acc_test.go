@@ -24,8 +24,8 @@ const (
 	newTemplate = "local:vztmpl/debian-13-standard_13.1-2_amd64.tar.zst"
 )
 
-// newTarget is the target of a test, which on a real node needs
-// PROXMOX_CONTAINER_TEMPLATE to name what its containers are made from.
+// newTarget returns the target of a test. On a real node, PROXMOX_CONTAINER_TEMPLATE must name the
+// OS template.
 func newTarget(t *testing.T, lab ...pvelab.Options) *acctest.Target {
 	t.Helper()
 	if os.Getenv("PROXMOX_ENDPOINT") != "" && os.Getenv("PROXMOX_CONTAINER_TEMPLATE") == "" {
@@ -34,7 +34,8 @@ func newTarget(t *testing.T, lab ...pvelab.Options) *acctest.Target {
 	return acctest.New(t, lab...)
 }
 
-// block is a container with a root volume on local-lvm and what else is said.
+// block returns the configuration of a container with a root volume on local-lvm, plus the
+// attributes in rest.
 func block(target *acctest.Target, template, rest string) string {
 	return target.Here(target.Provider() + fmt.Sprintf(`
 resource "proxmox_container" "test" {
@@ -47,7 +48,7 @@ resource "proxmox_container" "test" {
 `, target.Node, template, rest))
 }
 
-// config reads a container's configuration by hand, numbers as text.
+// config reads a container's configuration directly from the API, with numbers as strings.
 func config(t *testing.T, target *acctest.Target, vmid int) map[string]string {
 	t.Helper()
 	var values map[string]any
@@ -60,14 +61,14 @@ func config(t *testing.T, target *acctest.Target, vmid int) map[string]string {
 	return text
 }
 
-// byHand changes a container's configuration as an operator would.
+// byHand changes a container's configuration outside Terraform.
 func byHand(t *testing.T, target *acctest.Target, vmid int, changes byhand.Params) {
 	t.Helper()
 	path := fmt.Sprintf("/nodes/%s/lxc/%d/config", target.Node, vmid)
 	acctest.Must(t, target.Hand.Call(context.Background(), http.MethodPut, path, changes, nil))
 }
 
-// containers are the ids of the test's containers.
+// containers returns the VMIDs of the test's containers.
 func containers(t *testing.T, target *acctest.Target) []int {
 	t.Helper()
 	listed, err := target.Hand.LiveGuests(context.Background())
@@ -81,7 +82,7 @@ func containers(t *testing.T, target *acctest.Target) []int {
 	return ids
 }
 
-// vmidOf is the id of the test's container in the state.
+// vmidOf returns the VMID of the test's container in the state.
 func vmidOf(state *terraform.State) (int, error) {
 	found, ok := state.RootModule().Resources[address]
 	if !ok {
@@ -90,7 +91,7 @@ func vmidOf(state *terraform.State) (int, error) {
 	return strconv.Atoi(found.Primary.Attributes["vmid"])
 }
 
-// wants judges the container's configuration as PVE has it.
+// wants checks the container's configuration in PVE.
 func wants(t *testing.T, target *acctest.Target, wants map[string]acctest.Want) resource.TestCheckFunc {
 	return func(state *terraform.State) error {
 		vmid, err := vmidOf(state)
@@ -108,7 +109,7 @@ func wants(t *testing.T, target *acctest.Target, wants map[string]acctest.Want) 
 	}
 }
 
-// gone wants no container to be left.
+// gone checks that no container is left.
 func gone(t *testing.T, target *acctest.Target) resource.TestCheckFunc {
 	return func(*terraform.State) error {
 		if left := containers(t, target); len(left) > 0 {

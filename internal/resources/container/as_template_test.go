@@ -136,7 +136,7 @@ func TestOSTypeAndArchitecture(t *testing.T) {
 	}
 }
 
-// TestAccContainer_newTemplate: one apply replaces a template and its linked clone.
+// TestAccContainer_newTemplate checks that one apply replaces a template and its linked clone.
 func TestAccContainer_newTemplate(t *testing.T) {
 	t.Parallel()
 	target := acctest.OnlyLab(t, "it takes a range of ids for templates, and ZFS", pvelab.Options{Speed: fast})

@@ -11,7 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// original makes a container on pve1 by hand, to be cloned.
+// original manually creates a clone source on pve1.
 func original(t *testing.T, lab *protocol.Lab, vmid int, extra byhand.Params) {
 	t.Helper()
 	params := byhand.Params{
@@ -28,8 +28,8 @@ func cloned(extra object) object {
 	return config
 }
 
-// TestClone: a clone has what its source has, data and settings, but for what is
-// configured. The source stays as it was.
+// A clone has its source's data and settings, except for what is configured. The source is
+// unchanged.
 func TestClone(t *testing.T) {
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
@@ -69,7 +69,7 @@ func TestClone(t *testing.T) {
 	})
 }
 
-// TestReinstallOfAClone: nothing is destroyed that could not be unpacked again.
+// A container without a template to unpack is not destroyed.
 func TestReinstallOfAClone(t *testing.T) {
 	t.Parallel()
 	lab := place(t, "9.2")
@@ -93,7 +93,7 @@ func TestReinstallOfAClone(t *testing.T) {
 	}
 }
 
-// TestCloneOnAnotherNode: a clone is made beside its source, and migrated before it starts.
+// A clone is created on its source's node, and migrated before it starts.
 func TestCloneOnAnotherNode(t *testing.T) {
 	t.Parallel()
 	lab := place(t, "9.2")
@@ -114,8 +114,7 @@ func TestCloneOnAnotherNode(t *testing.T) {
 	wantEmpty(t, lab, guest, cloned(object{"node": "pve2"}))
 }
 
-// TestNoAddressToWaitFor: the plan warns of a wait for an address that nobody gives the
-// container.
+// The plan warns about waiting for an address if none is configured.
 func TestNoAddressToWaitFor(t *testing.T) {
 	t.Parallel()
 	lab := place(t, "9.2")
@@ -143,7 +142,7 @@ func TestNoAddressToWaitFor(t *testing.T) {
 	}
 }
 
-// TestNoClone: what cannot be cloned, or is not of a clone, is refused in the plan.
+// The plan rejects sources that cannot be cloned, and settings that a clone cannot have.
 func TestNoClone(t *testing.T) {
 	t.Parallel()
 	lab := place(t, "9.2")

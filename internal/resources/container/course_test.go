@@ -13,7 +13,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// of reads a container's configuration by hand, numbers as text.
+// of reads a container's configuration directly from the API, with numbers as strings.
 func of(t *testing.T, lab *protocol.Lab, vmid int) map[string]string {
 	t.Helper()
 	var values map[string]any
@@ -25,7 +25,7 @@ func of(t *testing.T, lab *protocol.Lab, vmid int) map[string]string {
 	return text
 }
 
-// vmids are the ids of the containers on pve1.
+// vmids returns the VMIDs of the containers on pve1.
 func vmids(t *testing.T, lab *protocol.Lab) string {
 	t.Helper()
 	var listed []struct {
@@ -35,15 +35,15 @@ func vmids(t *testing.T, lab *protocol.Lab) string {
 	return fmt.Sprint(listed)
 }
 
-// wantEmpty refreshes in another run, and wants a plan that changes nothing.
+// wantEmpty refreshes in a new run, and expects an empty plan.
 func wantEmpty(t *testing.T, lab *protocol.Lab, guest *protocol.Resource, config object) {
 	t.Helper()
 	lab.NextRun(t)
 	guest.WantEmpty(t, config)
 }
 
-// TestChangesInPlace: volumes grow, come and go, interfaces come, settings return to
-// PVE's defaults, and a volume goes for good only where that is said.
+// Volumes are grown, added and removed, interfaces are added, and settings revert to PVE's
+// defaults. A volume is destroyed only if on_removal says so.
 func TestChangesInPlace(t *testing.T) {
 	t.Parallel()
 	lab := protocolLab(t, object{"storage": "local-lvm", "bridge": "vmbr0", "node": "pve1"})
@@ -95,8 +95,8 @@ func TestChangesInPlace(t *testing.T) {
 	}
 }
 
-// reinstalled is the stopped container of a reinstallation that keeps mp0, and its
-// configuration with another template.
+// reinstalled creates a stopped container that keeps mp0 in a reinstall, and returns it with a
+// configuration that has another template.
 func reinstalled(t *testing.T, lab *protocol.Lab) (guest *protocol.Resource, changed object) {
 	t.Helper()
 	guest = lab.Manage(t, "proxmox_container")
@@ -105,7 +105,7 @@ func reinstalled(t *testing.T, lab *protocol.Lab) (guest *protocol.Resource, cha
 	return guest, keeping(object{"template": newTemplate})
 }
 
-// wantRebuilt wants what was kept, and nothing else, to be what it was.
+// wantRebuilt checks that the kept volume, and no other, is unchanged.
 func wantRebuilt(t *testing.T, lab *protocol.Lab, before map[string]string) {
 	t.Helper()
 	after := lab.Contents(20000)
@@ -120,8 +120,8 @@ func wantRebuilt(t *testing.T, lab *protocol.Lab, before map[string]string) {
 	}
 }
 
-// TestReinstall is one update in place that the plan announces volume by volume. A
-// trigger asks for another one, the first too.
+// A reinstall is one in-place update that the plan announces per volume. A trigger, including the
+// first one, causes another.
 func TestReinstall(t *testing.T) {
 	t.Parallel()
 	lab := place(t, "9.2")
@@ -153,8 +153,8 @@ func TestReinstall(t *testing.T) {
 	wantRebuilt(t, lab, before)
 }
 
-// TestReinstallationBreaks: wherever it breaks, the kept data stay, the state says
-// what is to be done, and the next apply does it.
+// Wherever a reinstall fails, the kept data survives, the state shows that it is unfinished, and
+// the next apply finishes it.
 func TestReinstallationBreaks(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string]pvelab.Fault{
@@ -192,8 +192,8 @@ func TestReinstallationBreaks(t *testing.T) {
 	}
 }
 
-// TestAbandonedReinstallation is destroyed with the container that holds its volumes;
-// as long as that cannot be looked for, or destroyed, it stays in the state.
+// An abandoned reinstall is destroyed together with its holder. It stays in the state as long as
+// the holder cannot be read or destroyed.
 func TestAbandonedReinstallation(t *testing.T) {
 	t.Parallel()
 	lab := place(t, "9.2")
@@ -223,8 +223,8 @@ func TestAbandonedReinstallation(t *testing.T) {
 	}
 }
 
-// TestKeptVolumeGone: somebody destroys the container in the middle of a reinstallation,
-// before its volume was moved. It is the user who gives the data up.
+// The container is destroyed outside Terraform during a reinstall, before its volume was moved. The
+// user has to give up the data explicitly.
 func TestKeptVolumeGone(t *testing.T) {
 	t.Parallel()
 	lab := place(t, "9.2")
@@ -249,7 +249,7 @@ func TestKeptVolumeGone(t *testing.T) {
 	wantEmpty(t, lab, guest, changed)
 }
 
-// TestGoneContainer leaves the state, with a warning.
+// A deleted container is removed from the state with a warning.
 func TestGoneContainer(t *testing.T) {
 	t.Parallel()
 	lab := place(t, "9.2")
@@ -263,8 +263,8 @@ func TestGoneContainer(t *testing.T) {
 	}
 }
 
-// TestLeasedAddresses are those that a running container tells; where it does not
-// tell, the last known ones stay, and the plan is empty.
+// DHCP addresses are read from the running container. If it does not report them, the last known
+// ones are kept and the plan is empty.
 func TestLeasedAddresses(t *testing.T) {
 	t.Parallel()
 	lab := place(t, "9.2")
@@ -295,8 +295,7 @@ func TestLeasedAddresses(t *testing.T) {
 	}
 }
 
-// TestAddressesAreAwaited: with wait_for a lease that comes late is in the state after
-// the apply, and so is a static address that changes.
+// With wait_for, a late lease is in the state after the apply, and so is a changed static address.
 func TestAddressesAreAwaited(t *testing.T) {
 	t.Parallel()
 	lab := place(t, "9.2")
@@ -317,8 +316,7 @@ func TestAddressesAreAwaited(t *testing.T) {
 	}
 }
 
-// TestFirstTrigger: a trigger that comes with reinstall itself is noted, and the plan
-// says so.
+// A trigger that is added together with reinstall is only recorded, and the plan warns about that.
 func TestFirstTrigger(t *testing.T) {
 	t.Parallel()
 	lab := place(t, "9.2")

@@ -6,8 +6,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestFinalPlan: the CLI plans again once it knows the values of other resources, and
-// wants what it was promised before.
+// The CLI plans again once it knows the values of other resources, and requires that plan to be
+// consistent with the first.
 func TestFinalPlan(t *testing.T) {
 	t.Parallel()
 	const unknown = protocol.Unknown

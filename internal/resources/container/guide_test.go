@@ -6,7 +6,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/tables"
 )
 
-// checked is the table as PVE's API and the guide are held against it.
+// checked is the table to check against PVE's API and the guide.
 var checked = tables.Table{
 	Group: table, Kind: "container", API: "lxc", Guide: "container-settings.md", Head: guideHead,
 	Otherwise: map[string]string{
@@ -23,8 +23,8 @@ var checked = tables.Table{
 
 		"net[n].type": "there is one only", "rootfs.ro": "a system writes to its root volume",
 	},
-	// PVE's function check_ct_modify_config_perm in PVE::LXC takes them from nobody else. Of
-	// features a token may change nesting alone.
+	// check_ct_modify_config_perm in PVE::LXC accepts these only from root. Of the features, a
+	// token may change only nesting.
 	Root: []string{"dev[n]", "hookscript", "features.mount"},
 	Removals: map[string]string{
 		mountGroup.Name: ", and its volume is kept as an unused one, or destroyed with `on_removal = \"destroy\"`",

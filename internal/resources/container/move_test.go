@@ -8,8 +8,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestVolumeMoves: another storage moves a volume with what is on it. PVE moves none of
-// a container that runs, so that it is stopped with the move.
+// Changing the storage moves a volume with its data. PVE cannot move volumes of a running
+// container, so the same apply stops it.
 func TestVolumeMoves(t *testing.T) {
 	t.Parallel()
 	lab := place(t, "9.2")
@@ -46,8 +46,8 @@ func TestVolumeMoves(t *testing.T) {
 	wantEmpty(t, lab, guest, with("stopped", "shared-nfs", "shared-nfs"))
 }
 
-// TestVolumeMovesOfARunningOne: with reboot = "auto" the container is stopped for the move,
-// and started again, even where the move fails.
+// With reboot = "auto" the container is stopped for the move and started again, even if the move
+// fails.
 func TestVolumeMovesOfARunningOne(t *testing.T) {
 	t.Parallel()
 	lab := place(t, "9.2")
@@ -95,7 +95,7 @@ func TestVolumeMovesOfARunningOne(t *testing.T) {
 	wantEmpty(t, lab, guest, with("shared-nfs"))
 }
 
-// TestVolumeByItsID: a volume that is named by its id is neither moved nor exchanged.
+// A volume that is configured by its ID is neither moved nor exchanged.
 func TestVolumeByItsID(t *testing.T) {
 	t.Parallel()
 	lab := place(t, "9.2")
@@ -109,8 +109,8 @@ func TestVolumeByItsID(t *testing.T) {
 		"mount_points.mp0.storage", "mp0 cannot move to another storage while volume is set")
 }
 
-// TestMountPointInAnotherSlot: the data of a mount point stay in its old volume, which
-// the plan says and never destroys on that account.
+// When a mount point changes its slot, the data stays in the old volume. The plan warns about that,
+// and never destroys the volume for it.
 func TestMountPointInAnotherSlot(t *testing.T) {
 	t.Parallel()
 	lab := place(t, "9.2")
@@ -125,7 +125,7 @@ func TestMountPointInAnotherSlot(t *testing.T) {
 	diagnostics.Warnings().Says(t, "mp1 will be new", "mp0 (local-lvm:vm-20000-disk-1) is detached and keeps its data")
 }
 
-// TestRootVolumeStays: one that is no longer configured stays as it is.
+// A root volume that is no longer configured is left unchanged.
 func TestRootVolumeStays(t *testing.T) {
 	t.Parallel()
 	lab := protocolLab(t, object{"storage": "local-lvm"})
@@ -140,7 +140,7 @@ func TestRootVolumeStays(t *testing.T) {
 	wantEmpty(t, lab, guest, without)
 }
 
-// TestMoveWithoutBridge: a container does not move to a node that lacks its bridge.
+// A container is not migrated to a node that lacks its bridge.
 func TestMoveWithoutBridge(t *testing.T) {
 	t.Parallel()
 	lab := place(t, "9.2")

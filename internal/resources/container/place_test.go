@@ -13,7 +13,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// place is a lab with containers in a range of their own.
+// place returns a lab with a VMID range for containers.
 func place(t *testing.T, version string) *protocol.Lab {
 	t.Helper()
 	return protocol.NewLabOf(t, pvelab.Options{Version: version, Speed: fast}, provider.New("test")(), "full", protocol.Object{
@@ -21,7 +21,7 @@ func place(t *testing.T, version string) *protocol.Lab {
 	})
 }
 
-// protocolLab is the same with defaults.
+// protocolLab is like place, with provider defaults.
 func protocolLab(t *testing.T, defaults protocol.Object) *protocol.Lab {
 	t.Helper()
 	return protocol.NewLabOf(t, pvelab.Options{Speed: fast}, provider.New("test")(), "full", protocol.Object{
@@ -40,8 +40,8 @@ func placed(extra protocol.Object) protocol.Object {
 	return config
 }
 
-// TestMove: a changed node moves the container, which is restarted where it runs;
-// one that was moved to another allowed node stays there.
+// Changing node migrates the container, and restarts it if it is running. One that was migrated to
+// another allowed node stays there.
 func TestMove(t *testing.T) {
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
@@ -70,8 +70,8 @@ func TestMove(t *testing.T) {
 	})
 }
 
-// TestAdopt: a container without a marker is imported, changed in nothing but its
-// marker, and known by the addresses of its interfaces until then.
+// An unmarked container is imported, and only its marker is written. Until then, it is identified
+// by its MAC addresses.
 func TestAdopt(t *testing.T) {
 	t.Parallel()
 	lab := place(t, "9.2")
@@ -104,8 +104,7 @@ func TestAdopt(t *testing.T) {
 	}
 }
 
-// TestHolder: a container that holds the volumes of another one is nobody's
-// resource.
+// A holder cannot be imported as a resource.
 func TestHolder(t *testing.T) {
 	t.Parallel()
 	const uid = "5f0c1f3e-6a7b-4c8d-9e0f-112233445566"
@@ -127,8 +126,7 @@ func TestHolder(t *testing.T) {
 	}
 }
 
-// TestReinstallRefusesSnapshots: they would be lost, and volumes that have some cannot
-// move.
+// Snapshots would be lost, and volumes that have them cannot be moved.
 func TestReinstallRefusesSnapshots(t *testing.T) {
 	t.Parallel()
 	lab := place(t, "9.2")
@@ -156,9 +154,8 @@ func apply(t *testing.T, guest *protocol.Resource, config protocol.Object) {
 	}
 }
 
-// TestPrivilegedWithoutBridges: what a privileged container takes beside is asked
-// for no more than of any other one: no privilege on bridges, and none on what is
-// not configured.
+// Apart from Sys.Modify, a privileged container requires no more privileges than any other: none on
+// bridges, and none for settings that are not configured.
 func TestPrivilegedWithoutBridges(t *testing.T) {
 	t.Parallel()
 	lab := place(t, "8.4")

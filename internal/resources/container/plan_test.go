@@ -11,10 +11,10 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// object is short for what tests are full of.
+// object abbreviates protocol.Object.
 type object = protocol.Object
 
-// wantRefused wants a plan that is refused, at an attribute, with these words.
+// wantRefused expects the plan to fail at an attribute, with an error that contains says.
 func wantRefused(t *testing.T, guest *protocol.Resource, config object, at, says string) {
 	t.Helper()
 	plan, diagnostics := guest.Plan(t, config)
@@ -33,7 +33,7 @@ func wantRefused(t *testing.T, guest *protocol.Resource, config object, at, says
 	}
 }
 
-// data is a data volume on local-lvm, about whose backup somebody decided.
+// data returns a mount point on local-lvm with backup set.
 func data(extra object) object {
 	mount := object{"storage": "local-lvm", "size_gib": 1.0, "path": "/data", "backup": true}
 	maps.Copy(mount, extra)
@@ -42,8 +42,8 @@ func data(extra object) object {
 
 func mounted(extra object) object { return object{"mount_points": object{"mp0": data(extra)}} }
 
-// TestRefusedAtPlan: what cannot be is refused in the plan, where it is configured,
-// with its reason, and nothing is called that would change anything.
+// The plan rejects invalid configurations at the attribute, with the reason, and makes no mutating
+// call.
 func TestRefusedAtPlan(t *testing.T) {
 	t.Parallel()
 	lab := place(t, "9.2")
@@ -99,8 +99,7 @@ func TestRefusedAtPlan(t *testing.T) {
 	}
 }
 
-// TestTemplateUnseen: a template that cannot be looked for is no template that is
-// there.
+// A template that cannot be looked up is not assumed to exist.
 func TestTemplateUnseen(t *testing.T) {
 	t.Parallel()
 	for path, says := range map[string]string{
@@ -117,8 +116,7 @@ func TestTemplateUnseen(t *testing.T) {
 	}
 }
 
-// TestAllowedNodeIsPlanned: of the allowed nodes the first one is taken where none is
-// named.
+// Without a configured node, the first allowed node is planned.
 func TestAllowedNodeIsPlanned(t *testing.T) {
 	t.Parallel()
 	plan, diagnostics := place(t, "9.2").Manage(t, "proxmox_container").Plan(t, placed(object{"allowed_nodes": []any{"pve3", "pve2"}}))
@@ -127,7 +125,7 @@ func TestAllowedNodeIsPlanned(t *testing.T) {
 	}
 }
 
-// keeping is a stopped container that keeps mp0 when it is reinstalled.
+// keeping returns the configuration of a stopped container that keeps mp0 in a reinstall.
 func keeping(extra object) object {
 	config := placed(object{
 		"node": "pve1", "power": "stopped", "reinstall": object{"keep": []any{"mp0"}},
@@ -137,7 +135,7 @@ func keeping(extra object) object {
 	return config
 }
 
-// TestReinstallRefusedAtPlan: nothing is touched that could not be brought back.
+// The plan rejects a reinstall that would lose anything that cannot be restored.
 func TestReinstallRefusedAtPlan(t *testing.T) {
 	t.Parallel()
 	const config = "/nodes/pve1/lxc/20000/config"
@@ -189,9 +187,8 @@ func TestReinstallRefusedAtPlan(t *testing.T) {
 	}
 }
 
-// TestSettledInPlace: what a change of a container that is there does not do is told
-// or refused: volumes do not shrink nor come back empty, keys stay, and another
-// template replaces where no reinstallation is configured.
+// The plan rejects or warns about what an in-place update cannot do: volumes neither shrink nor
+// come back empty, SSH keys stay, and without reinstall a changed template forces replacement.
 func TestSettledInPlace(t *testing.T) {
 	t.Parallel()
 	lab := place(t, "9.2")
@@ -223,7 +220,7 @@ func TestSettledInPlace(t *testing.T) {
 	wantRefused(t, guest, config, "mount_points.mp0", "mp0 was removed from the container outside Terraform")
 }
 
-// TestMoveRefused: a container does not go where its volumes cannot.
+// A container is not migrated to a node that cannot take its volumes.
 func TestMoveRefused(t *testing.T) {
 	t.Parallel()
 	lab := place(t, "9.2")

@@ -9,8 +9,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestPoolMoves: another pool moves the container in place, and one that is made anew is
-// in the pool that is configured.
+// Changing pool moves the container in place, and a reinstalled container is in the configured
+// pool.
 func TestPoolMoves(t *testing.T) {
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {

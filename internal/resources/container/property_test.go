@@ -17,14 +17,14 @@ var (
 	seed  = flag.Uint64("seed", 0, "the only seed that TestProperty tries; 0 is many")
 )
 
-// sshKey is a public key whose bytes are all the same.
+// sshKey returns a public key whose bytes are all the same.
 func sshKey(of byte) string {
 	raw := append([]byte("\x00\x00\x00\x0bssh-ed25519\x00\x00\x00\x20"), bytes.Repeat([]byte{of}, 32)...)
 	return "ssh-ed25519 " + base64.StdEncoding.EncodeToString(raw)
 }
 
-// spellings are values of attributes, odd ones and empty ones among them, which mean
-// the same to PVE as others or as nothing.
+// spellings lists attribute values, including unusual and empty ones that PVE treats as equivalent
+// to others or as unset.
 var spellings = map[string][]any{
 	"description": {"", "words", "trailing \n", "first\n\n- second"},
 	"tags":        {[]any{}, []any{"web"}, []any{"web", "prod"}},
@@ -54,9 +54,9 @@ var spellings = map[string][]any{
 	},
 }
 
-// TestProperty makes containers of random configurations and changes them into others:
-// whatever passes the plan plans empty after its apply, and after a refresh. A failing
-// seed can be tried again with -seed.
+// TestProperty creates containers from random configurations and updates them to others. Every
+// valid configuration must plan empty after its apply and after a refresh. Rerun a failing seed
+// with -seed.
 func TestProperty(t *testing.T) {
 	t.Parallel()
 	first, last := uint64(1), uint64(*cases)

@@ -15,7 +15,7 @@ import (
 
 const guestPath = "/nodes/pve1/lxc/20000"
 
-// do makes a call as root, with parameters given as name and value in turn.
+// do makes an API call as root, with parameters as alternating names and values.
 func do(t *testing.T, lab *protocol.Lab, method, path string, pairs ...string) any {
 	t.Helper()
 	params := map[string]string{}
@@ -27,7 +27,7 @@ func do(t *testing.T, lab *protocol.Lab, method, path string, pairs ...string) a
 	return data
 }
 
-// refresh begins another run and reads the container.
+// refresh starts a new run and reads the container.
 func refresh(t *testing.T, lab *protocol.Lab, guest *protocol.Resource) {
 	t.Helper()
 	lab.NextRun(t)
@@ -36,7 +36,7 @@ func refresh(t *testing.T, lab *protocol.Lab, guest *protocol.Resource) {
 	}
 }
 
-// giveAccess gives container 20000 a firewall with one of everything, and an ACL entry.
+// giveAccess gives container 20000 a firewall with one of each kind of entry, and an ACL entry.
 func giveAccess(t *testing.T, lab *protocol.Lab) {
 	t.Helper()
 	const firewall = guestPath + "/firewall"
@@ -50,7 +50,7 @@ func giveAccess(t *testing.T, lab *protocol.Lab) {
 	do(t, lab, "PUT", "/access/acl", "path", "/vms/20000", "roles", "PVEVMUser", "groups", "appteam", "propagate", "0")
 }
 
-// attachments is all that hangs on container 20000, as text.
+// attachments returns everything that is attached to container 20000, as text.
 func attachments(t *testing.T, lab *protocol.Lab, more ...string) string {
 	t.Helper()
 	var lines []string
@@ -84,8 +84,8 @@ func TestReinstallHasFirewallAndACLBeforeTheStart(t *testing.T) {
 	}
 }
 
-// TestReinstallKeepsFirewallAfterEachFailure fails each kind of write, to the holder and back,
-// and continues with another template than the interrupted run had.
+// TestReinstallKeepsFirewallAfterEachFailure fails each kind of write, to the holder and back, and
+// resumes with a different template than the failed run had.
 func TestReinstallKeepsFirewallAfterEachFailure(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string]pvelab.Fault{

@@ -8,7 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestPasswordIsKeptNowhere: root's password is in no plan and no state.
+// The root password is in neither the plan nor the state.
 func TestPasswordIsKeptNowhere(t *testing.T) {
 	t.Parallel()
 	const password = "correct-horse-7-battery"

@@ -22,7 +22,7 @@ const rootSlot = "rootfs"
 // rawLine is how PVE stores paths, commands and variables in a container's configuration.
 const rawLine = settings.OneLine | settings.Bytes
 
-// otherVolumes are the slots of volumes beside the root volume, detached ones among them.
+// otherVolumes are the slots of all volumes except the root volume, including detached ones.
 var otherVolumes = guestconfig.Slots{"mp", "unused"}
 
 var rootGroup = &settings.Group{
@@ -31,7 +31,7 @@ var rootGroup = &settings.Group{
 	Settings: append([]settings.Setting{
 		{
 			Name: "volume", Source: settings.Reported, Place: settings.Prop{Name: "volume", Bare: true}, Form: settings.Text{},
-			Doc: "PVE's id of the volume.",
+			Doc: "The volume id.",
 		},
 		{
 			Name: "in_backup", Source: settings.Reported, Place: always{}, Form: settings.Boolean{},
@@ -47,7 +47,7 @@ var mountGroup = &settings.Group{
 	Settings: append([]settings.Setting{
 		{
 			Name: "path", Source: settings.Required, Place: settings.Prop{Name: "mp"},
-			Form: settings.Text{Stored: rawLine, Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^/\S`), "is an absolute path")}},
+			Form: settings.Text{Stored: rawLine, Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^/\S`), "must be an absolute path")}},
 			Doc:  "Where it is mounted inside the container.",
 		},
 		{
@@ -77,7 +77,7 @@ var mountGroup = &settings.Group{
 	}, volumeSettings...),
 }
 
-// volumeSettings are those of the root volume and of mount points alike.
+// volumeSettings are shared by the root volume and mount points.
 var volumeSettings = []settings.Setting{
 	{
 		Name: "storage", Source: settings.Structural, Place: volumeStorage{}, Live: settings.AtOnce, Filled: true,
@@ -88,8 +88,8 @@ var volumeSettings = []settings.Setting{
 	{
 		Name: "size_gib", Source: settings.Structural, Place: settings.Prop{Name: "size"}, Live: settings.AtOnce,
 		Form: settings.Gib{Validators: []validator.Float64{float64validator.AtLeast(0), settings.WholeMiB{}}},
-		Doc: "The size in GiB, whole MiB. A volume only grows: a smaller size is refused in the plan. " +
-			"`0` is a subvolume without a size limit, on a ZFS, Btrfs or directory storage.",
+		Doc: "The size in GiB, which must be a whole number of MiB. A volume can only grow: the plan rejects a smaller size. `0` is a " +
+			"subvolume without a size limit, on a ZFS, Btrfs or directory storage.",
 	},
 	{
 		Name: "acl", Place: settings.Prop{Name: "acl"}, Form: settings.Boolean{},
@@ -109,7 +109,7 @@ var volumeSettings = []settings.Setting{
 	},
 	{
 		Name: "mount_options", Place: settings.Prop{Name: "mountoptions"}, Form: settings.TextSet{Spelling: settings.SemicolonList.As(settings.OneLine, mountOption)},
-		Doc: "Options of the mount: `discard`, `lazytime`, `noatime`, `nodev`, `noexec`, `nosuid`.",
+		Doc: "Mount options: `discard`, `lazytime`, `noatime`, `nodev`, `noexec`, `nosuid`.",
 	},
 	{
 		Name: "id_map", Place: settings.Prop{Name: "idmap"}, Form: settings.Text{Formats: []settings.Format{idMap}}, Since: "9.1",
@@ -141,13 +141,13 @@ var deviceGroup = &settings.Group{
 	},
 }
 
-// isVolume leaves folders and devices of the node out.
+// isVolume reports whether a mount point is a volume, not a bind mount or device.
 func isVolume(value string) bool { return codec.ParseMount(value).IsVolume() }
 
 func isHostPath(volume string) bool { return strings.HasPrefix(volume, "/") }
 
-// arrangeMount tells in the plan what backups will include. What is not configured may
-// have been changed by hand, and shows afterwards where it returns to PVE's default.
+// arrangeMount plans in_backup. If backup is not configured, it may have been changed manually, so
+// in_backup is unknown when backup reverts to PVE's default.
 func arrangeMount(_, planned, held map[string]attr.Value) {
 	backup := planned["backup"]
 	switch {

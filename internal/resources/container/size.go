@@ -13,7 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// checkSizes refuses to shrink a volume, and to resize one of another guest.
+// checkSizes rejects shrinking a volume, and resizing another guest's volume.
 func (d *containerDraft) checkSizes() {
 	if len(d.Replaces) > 0 {
 		return
@@ -25,16 +25,17 @@ func (d *containerDraft) checkSizes() {
 		case !d.Creates() && d.RejectForeign(here, slot, "resize"), real.Size == nil:
 		case size < *real.Size:
 			d.Diags.AddAttributeError(here, slot+" cannot shrink: it is larger than configured",
-				fmt.Sprintf("The volume is %s, configured is %s. PVE can neither shrink a volume nor remove its size limit: configure at least size_gib = %v.",
+				fmt.Sprintf("The volume is %s, but %s is configured. PVE can neither shrink a volume nor remove its size limit: "+
+					"configure at least size_gib = %v.",
 					real.Size, size, settings.InGiB(*real.Size)))
 		}
 	}
 }
 
-// blockStorages are the types of storages that hold no subvolumes.
+// blockStorages lists the storage types that do not support subvolumes.
 var blockStorages = []string{"lvm", "lvmthin", "rbd", "iscsi", "iscsidirect", "zfs"}
 
-// checkUnlimited refuses a volume without a size limit on a storage that has block volumes only.
+// checkUnlimited rejects a volume without a size limit on a storage that has only block volumes.
 func (d *containerDraft) checkUnlimited(ctx context.Context, c *guests.Checker) {
 	configured := ofVolumes(d.Config, "storage")
 	for slot, want := range ofVolumes(d.Config, "size_gib") {
@@ -47,7 +48,7 @@ func (d *containerDraft) checkUnlimited(ctx context.Context, c *guests.Checker) 
 			continue
 		}
 		name := cmp.Or(settings.TextOf(configured[slot]), real.Storage(), d.Defaults.Storage)
-		storages, _ := c.Client.View.Storages(ctx, c.Node) // The check of the storages reports an error.
+		storages, _ := c.Client.View.Storages(ctx, c.Node) // The storage check reports any error.
 		i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == name })
 		if i >= 0 && slices.Contains(blockStorages, storages[i].Type) {
 			d.Diags.AddAttributeError(volumeAt(slot).AtName("size_gib"), fmt.Sprintf("Cannot put %s on %s without a size", slot, name),
@@ -56,9 +57,9 @@ func (d *containerDraft) checkUnlimited(ctx context.Context, c *guests.Checker) 
 	}
 }
 
-// correctSizes writes the real size into the values of configured volumes. A resize changes only
-// the value in force, so a pending one would bring back the old size at the next start. And a ZFS
-// rollback on PVE 8 restores size= but not the size.
+// correctSizes writes the actual size into the values of configured volumes. A resize changes only
+// the current value, so a pending one would restore the old size at the next start. Also, a ZFS
+// rollback on PVE 8 restores size= but not the volume's size.
 func (a *containerApply) correctSizes(config *guestconfig.Config, values map[string]string) error {
 	for slot := range ofVolumes(a.Config, "size_gib") {
 		wanted, real := codec.ParseMount(values[slot]), codec.ParseMount(config.Get(slot))

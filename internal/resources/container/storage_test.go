@@ -212,7 +212,7 @@ func TestFailedMigrationRestartsTheContainer(t *testing.T) {
 	lab := place(t, "9.2")
 	guest := lab.Manage(t, "proxmox_container")
 	apply(t, guest, placed(object{"node": "pve1"}))
-	// The task dies after the shutdown, without PVE's own clean-up.
+	// The task dies after the shutdown, without PVE's own cleanup.
 	held := lab.Hold(t, pvelab.TaskFault{Type: "vzmigrate", Exit: "unexpected status"})
 	stopped := make(chan error, 1)
 	go func() {

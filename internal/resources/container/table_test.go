@@ -27,8 +27,7 @@ func TestSchema(t *testing.T) {
 	}
 }
 
-// TestThereAndBack reads what PVE says, writes it anew for another container, and
-// wants the same again.
+// Reading a PVE configuration and writing it for a new container gives the same values.
 func TestThereAndBack(t *testing.T) {
 	t.Parallel()
 

@@ -10,9 +10,9 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestTagsByThePool: a container gets its tags where the rights come from the pool
-// alone, though PVE asks for them before the container is in it; and a tag that the
-// cluster has registered is refused by the privilege that it takes.
+// A container gets its tags even if the privileges come only from the pool, although PVE checks
+// them before the container joins it. A tag that the cluster has registered is rejected with the
+// privilege that it requires.
 func TestTagsByThePool(t *testing.T) {
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
@@ -42,7 +42,7 @@ func TestTagsByThePool(t *testing.T) {
 	})
 }
 
-// TestTagWithABlank would be two tags to PVE, and never settle.
+// PVE would split such a tag in two, causing a permanent diff.
 func TestTagWithABlank(t *testing.T) {
 	t.Parallel()
 	guest := place(t, "9.2").Manage(t, "proxmox_container")
@@ -52,8 +52,8 @@ func TestTagWithABlank(t *testing.T) {
 	}
 }
 
-// TestOthersSpellings: what other providers write for nothing, or for a way to get an
-// address, is refused with what to write instead.
+// Other providers' spellings for "none" or for an addressing method are rejected, with what to
+// write instead.
 func TestOthersSpellings(t *testing.T) {
 	t.Parallel()
 	guest := place(t, "9.2").Manage(t, "proxmox_container")

@@ -9,8 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 )
 
-// Update changes the container in place, reinstalls it, or finishes what an earlier run
-// did not finish.
+// Update changes the container in place, reinstalls it, or resumes an unfinished run.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	begun := r.of(req.State.Raw).BeginUpdate(ctx, req, resp)
 	if begun == nil {
@@ -33,8 +32,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	a.Save(ctx, a.Result(ctx, finished))
 }
 
-// resume finishes a container that an earlier run did not finish: its creation, or
-// its reinstallation.
+// resume finishes a create or reinstall that an earlier run started.
 func (a *containerApply) resume(ctx context.Context) error {
 	if !settings.IsNull(a.Plan.Values["reinstall"]) {
 		lifecycle.NoteACLRestored(a.Client, a.Guest.VMID)
@@ -55,7 +53,7 @@ func (a *containerApply) resume(ctx context.Context) error {
 	return a.finish(ctx)
 }
 
-// sourceChanges reports whether the plan is about another template or trigger.
+// sourceChanges reports whether the plan changes the template or the reinstall trigger.
 func (a *containerApply) sourceChanges() bool {
 	if settings.IsNull(a.Plan.Values["reinstall"]) || a.State.Text("template") == "" {
 		return false
@@ -63,7 +61,7 @@ func (a *containerApply) sourceChanges() bool {
 	return triggered(a.Plan, a.State) || !a.Plan.Values["template"].Equal(a.State.Values["template"])
 }
 
-// change brings a finished container to what is planned.
+// change applies the plan to a provisioned container.
 func (a *containerApply) change(ctx context.Context) error {
 	if err := a.Prepare(ctx); err != nil {
 		return err
@@ -80,7 +78,7 @@ func (a *containerApply) change(ctx context.Context) error {
 	return a.wait(ctx)
 }
 
-// changeStopped is what becomes of a container that is stopped while its volumes move.
+// changeStopped applies the plan to a container that must be stopped while its volumes move.
 func (a *containerApply) changeStopped(ctx context.Context) error {
 	if err := a.ChangeStopped(ctx, a.configure); err != nil {
 		return err

@@ -11,8 +11,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// newer are the rows of PVE 9 that PVE 8 lacks, by what is refused: each with what
-// configures it, and with what PVE is sent for it.
+// newer lists the PVE 9 settings that PVE 8 lacks, by the rejected attribute: how each is
+// configured, and what is sent to PVE.
 var newer = map[string]struct {
 	configured protocol.Object
 	key, value string
@@ -39,8 +39,7 @@ var newer = map[string]struct {
 	},
 }
 
-// TestRowsOfPVE9: what PVE 8 does not know is refused in the plans of containers
-// that are made and of those that there are, and there alone; PVE 8 would refuse it.
+// On PVE 8, the plan rejects these settings for new and existing containers, as PVE 8 itself would.
 func TestRowsOfPVE9(t *testing.T) {
 	t.Parallel()
 	lab := place(t, "8.4")
@@ -62,7 +61,7 @@ func TestRowsOfPVE9(t *testing.T) {
 	}
 }
 
-// TestRowsOnPVE9: PVE 9 takes them all.
+// PVE 9 accepts all of them.
 func TestRowsOnPVE9(t *testing.T) {
 	t.Parallel()
 	lab := place(t, "9.2")
@@ -77,7 +76,7 @@ func TestRowsOnPVE9(t *testing.T) {
 			devices := protocol.Object{}
 			others, _ := config[attribute].(protocol.Object)
 			maps.Copy(devices, others)
-			maps.Copy(devices, row) // Each row has a slot of its own.
+			maps.Copy(devices, row) // Each row has its own slot.
 			config[attribute] = devices
 		}
 	}
@@ -98,7 +97,7 @@ func TestRowsOnPVE9(t *testing.T) {
 	}
 }
 
-// TestStateOfAnEarlierRelease: attributes that it did not know make no difference.
+// Attributes that an earlier release did not have cause no diff.
 func TestStateOfAnEarlierRelease(t *testing.T) {
 	t.Parallel()
 	lab := place(t, "9.2")
