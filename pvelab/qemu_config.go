@@ -35,17 +35,17 @@ type configChange struct {
 	delete []string
 	revert map[string]bool
 	force  bool
-	// log is the change as PVE's task log repeats it.
+	// log is the change as PVE prints it in the task log.
 	log string
 }
 
-// control parameters steer a change and are no options themselves.
+// control are the parameters that control a change and are not config options.
 var control = map[string]bool{
 	"node": true, "vmid": true, "digest": true, "background_delay": true, "skip_cloud_init": true,
 	"import-working-storage": true, "skiplock": true, "delete": true, "revert": true, "force": true,
 }
 
-// updateVM is synchronous: PVE answers null once the change is made.
+// updateVM is synchronous: PVE responds with null once the change is applied.
 func updateVM(c *call) (any, error) {
 	return nil, c.update(deleteParam(c))
 }
@@ -72,7 +72,7 @@ func unlinkDisks(c *call) (any, error) {
 	return nil, c.update(deleted)
 }
 
-// updateVMAsync leaves the change to a worker and answers its UPID.
+// updateVMAsync applies the change in a task and returns its UPID.
 func updateVMAsync(c *call) (any, error) {
 	ch, err := c.parseChange(deleteParam(c))
 	if err != nil {
@@ -93,7 +93,7 @@ func updateVMAsync(c *call) (any, error) {
 	return upid, nil
 }
 
-// inWorker is an error as a task prints it: an exception has its status in front.
+// inWorker formats an error as a task prints it, with an exception's status in front.
 func inWorker(err error) error {
 	var raised *apiError
 	if errors.As(err, &raised) && raised.status != http.StatusInternalServerError {
@@ -109,14 +109,14 @@ func (t *task) step(run func() error) error {
 	return err
 }
 
-// logger receives the lines that PVE prints while it works: the task's log, or
-// nowhere for a synchronous call.
+// logger receives the lines that PVE prints while it works. They go to the task log, or are
+// discarded in a synchronous call.
 type logger func(format string, a ...any)
 
 func discardLog(string, ...any) {}
 
-// parseChange verifies what can be told from the parameters alone and rewrites
-// the values as PVE stores them.
+// parseChange runs the checks that need only the parameters, and normalizes the values as PVE
+// stores them.
 func (c *call) parseChange(deleted []string) (*configChange, error) {
 	ch := &configChange{
 		c: c, vmid: c.params.integer("vmid"), digest: c.params.str("digest"),
@@ -162,7 +162,7 @@ func (c *call) parseChange(deleted []string) (*configChange, error) {
 	return ch, c.checkBridges(ch.set)
 }
 
-// settings are the call's parameters that are options of the configuration.
+// settings returns the request's parameters that are config options.
 func (c *call) settings() guestConfig {
 	set := guestConfig{}
 	for _, name := range c.params.names() {
@@ -236,8 +236,7 @@ func (ch *configChange) parseDelete(deleted []string) error {
 	return nil
 }
 
-// rewriteDrives prints every drive in PVE's order, or refuses what its parser
-// cannot make sense of.
+// rewriteDrives reformats every drive in PVE's order, and rejects those that PVE cannot parse.
 func (c *call) rewriteDrives(set guestConfig) error {
 	for _, key := range set.drives() {
 		d := parseDrive(set[key])
@@ -293,8 +292,8 @@ func (ch *configChange) rewriteRest() error {
 	return nil
 }
 
-// check is done before the answer and, since the configuration may have
-// changed, again under its lock.
+// check runs before the response. The same checks run again under the lock, since the configuration
+// may have changed.
 func (ch *configChange) check() error {
 	_, err := ch.load()
 	return err

@@ -16,12 +16,12 @@ type creation struct {
 	pool, storage string
 	start         bool
 	set           guestConfig
-	// archive is the backup that is restored, nil for a VM that is made.
+	// archive is the backup to restore, or nil for a new VM.
 	archive *volume
 	unique  bool
 }
 
-// createControl parameters steer a creation and are no options.
+// createControl are the parameters that control a creation and are not config options.
 var createControl = []string{
 	"archive", "bwlimit", "force", "ha-managed", "live-restore", "node",
 	"pool", "start", "storage", "unique", "vmid",
@@ -123,7 +123,7 @@ func (cr *creation) checkDevices() error {
 	return nil
 }
 
-// reserve takes the id: from here on nobody else gets it.
+// reserve claims the VMID so that no other request can use it.
 func (cr *creation) reserve() error {
 	l := cr.c.lab
 	if old := l.guests[cr.vmid]; old != nil {
@@ -165,8 +165,8 @@ func (cr *creation) work(t *task) error {
 	return nil
 }
 
-// importTime is what copying the sources of import-from takes. A worker asks for it, without
-// the lab's lock.
+// importTime returns how long copying the import-from sources takes. It is called from a task,
+// without the lab's lock held.
 func (c *call) importTime(set guestConfig) (d time.Duration) {
 	c.lab.locked(func() {
 		for _, key := range set.drives() {
@@ -181,7 +181,7 @@ func (c *call) importTime(set guestConfig) (d time.Duration) {
 func (cr *creation) build(log logger) error {
 	l := cr.c.lab
 	if tags := cr.set["tags"]; tags != "" && l.has(uniqueNewTags) {
-		// The VM is in no pool yet.
+		// The VM is not in a pool yet.
 		if err := cr.c.checkTags(cr.vmid, "", tags); err != nil {
 			return fmt.Errorf("403 %w", err)
 		}
@@ -209,7 +209,7 @@ func (cr *creation) build(log logger) error {
 	return nil
 }
 
-// fillNew adds what PVE makes up for every new VM.
+// fillNew adds the options that PVE generates for every new VM.
 func (l *Lab) fillNew(conf guestConfig) {
 	conf.set("meta", fmt.Sprintf("creation-qemu=%s,ctime=%d", qemuVersion, l.clock.Now().Unix()))
 	if conf["boot"] == "" {

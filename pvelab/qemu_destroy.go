@@ -56,7 +56,7 @@ func (d *destruction) work(t *task) error {
 	})
 }
 
-// begin checks again: the configuration may have changed since the answer.
+// begin repeats the checks, since the configuration may have changed after the response.
 func (d *destruction) begin() error {
 	g, err := d.c.lab.vmOn(d.c.node, d.vmid)
 	if err != nil {
@@ -73,7 +73,7 @@ func (d *destruction) begin() error {
 	return d.c.lab.checkBases(g)
 }
 
-// checkBases refuses to remove a template whose disks have linked clones.
+// checkBases rejects removing a template whose disks have linked clones.
 func (l *Lab) checkBases(g *guest) error {
 	if !g.isTemplate() {
 		return nil
@@ -109,8 +109,8 @@ func (d *destruction) finish(t *task) error {
 	return nil
 }
 
-// free removes a volume if it is the VM's own. The VM goes also where that fails, but
-// with 8.4 not where the storage was deleted.
+// free removes a volume if the VM owns it. The VM is destroyed even if that fails, except on 8.4 if
+// the storage was deleted.
 func (d *destruction) free(t *task, g *guest, volid string) error {
 	l, warn := t.lab, t.logf
 	if l.has(destroyWarnings) {
@@ -139,8 +139,8 @@ func (l *Lab) freeUnreferenced(g *guest) {
 	}
 }
 
-// volumes lists what the guest's slots, unusedN keys, pending changes and
-// snapshots hold, their memory too, media of CD-ROM drives left out.
+// volumes returns the volumes in the guest's slots, unusedN keys, pending changes and snapshots,
+// including saved memory but not CD-ROM media.
 func (g *guest) volumes() []string {
 	var list []string
 	seen := map[string]bool{}

@@ -12,18 +12,18 @@ const (
 	cloudInitDiskSize = 4 << 20
 	tpmStateSize      = 4 << 20
 	efiVarsSize       = 540672
-	// allocTime is what making an empty volume takes.
+	// allocTime is how long allocating an empty volume takes.
 	allocTime = 400 * time.Millisecond
-	// copyRate is how many bytes of a volume are copied in a second.
+	// copyRate is the speed of a volume copy in bytes per second.
 	copyRate = 400 << 20
 )
 
-// copyTime is what copying that many bytes takes.
+// copyTime returns how long copying size bytes takes.
 func copyTime(size int64) time.Duration {
 	return allocTime + time.Duration(float64(size)/copyRate*float64(time.Second))
 }
 
-// diskMaker turns the drives of a change into volumes.
+// diskMaker creates the volumes for the drives of a change.
 type diskMaker struct {
 	c              *call
 	g              *guest
@@ -33,8 +33,8 @@ type diskMaker struct {
 	allocated      []*volume
 }
 
-// createDisks allocates, imports or looks up the volume of every drive and
-// returns the options to store. When one fails, those already made are freed.
+// createDisks allocates, imports or looks up the volume of every drive and returns the options to
+// store. If one fails, the volumes already allocated are freed.
 func (c *call) createDisks(g *guest, set guestConfig, defaultStorage string, log logger) (guestConfig, error) {
 	m := &diskMaker{c: c, g: g, defaultStorage: defaultStorage, log: log, made: guestConfig{}}
 	for _, key := range set.drives() {
@@ -74,7 +74,7 @@ func (m *diskMaker) drive(key string, d drive) error {
 	return m.existing(key, d)
 }
 
-// storage is the storage of a new volume.
+// storage returns the storage for a new volume.
 func (m *diskMaker) storage(id string) (*storage, error) {
 	if id = orDefault(id, m.defaultStorage); id == "" {
 		return nil, fail("no storage ID specified (and no default storage)")
@@ -92,7 +92,7 @@ func (m *diskMaker) alloc(s *storage, format, name string, size int64) (*volume,
 	return v, nil
 }
 
-// finish stores the volume as the drive's file and says so.
+// finish stores the volume as the drive's file and logs that.
 func (m *diskMaker) finish(key string, d drive, v *volume, size int64, sized bool) error {
 	volid := v.volid
 	if m.g.isTemplate() && !d.isCDROM() {
@@ -106,7 +106,8 @@ func (m *diskMaker) finish(key string, d drive, v *volume, size int64, sized boo
 	return nil
 }
 
-// store notes the volume. A copy of an image is no base image, in a template either.
+// store records and logs the drive's volume. Imports call it directly: a copied image does not
+// become a base image, even in a template.
 func (m *diskMaker) store(key string, d drive, volid string, size int64, sized bool) {
 	d["file"] = volid
 	delete(d, "format")
@@ -136,7 +137,7 @@ func (m *diskMaker) cloudInit(key string, d drive) error {
 	return m.finish(key, d, v, 0, false)
 }
 
-// attachedCloudInit is another slot that holds a cloud-init drive, or "".
+// attachedCloudInit returns a slot other than skip that contains a cloud-init drive, or "".
 func (m *diskMaker) attachedCloudInit(skip string) string {
 	for _, conf := range []guestConfig{m.g.conf, m.g.pending, m.made} {
 		if slot := conf.cloudInitSlot(skip); slot != "" {
@@ -161,7 +162,7 @@ func (m *diskMaker) empty(key string, d drive) error {
 	if err != nil {
 		return err
 	}
-	// The line has the size that was asked for, whatever the storage has made of it.
+	// The config gets the requested size, even if the storage allocated a different one.
 	size := newDiskSize(key, gibs)
 	v, err := m.alloc(s, m.c.lab.slotFormat(key, orDefault(d["format"], s.defaultFormat())), "", size)
 	if err != nil {
@@ -174,7 +175,7 @@ func (m *diskMaker) empty(key string, d drive) error {
 	return m.finish(key, d, v, size, true)
 }
 
-// slotFormat is the format that a slot's volume gets for a wanted one.
+// slotFormat returns the format that a slot's volume gets when wanted is requested.
 func (l *Lab) slotFormat(key, wanted string) string {
 	if key == "tpmstate0" && !l.has(tpmFormats) {
 		return "raw"
@@ -182,8 +183,8 @@ func (l *Lab) slotFormat(key, wanted string) string {
 	return wanted
 }
 
-// newDiskSize is the size of "storage:GiB" in bytes, whole KiB; EFI variables
-// and TPM state have a size of their own.
+// newDiskSize returns the size of "storage:GiB" in bytes, rounded up to whole KiB. EFI variables
+// and TPM state have fixed sizes.
 func newDiskSize(key, gibs string) int64 {
 	switch key {
 	case "efidisk0":
@@ -215,7 +216,7 @@ func (m *diskMaker) imported(key string, d drive) error {
 	return nil
 }
 
-// copyImage makes a drive's volume as a copy of another.
+// copyImage creates a drive's volume as a copy of another volume.
 func (m *diskMaker) copyImage(d drive, src *volume) (*volume, error) {
 	storageID, _, _ := d.newDisk()
 	s, err := m.storage(storageID)
@@ -244,8 +245,8 @@ func (m *diskMaker) copyImage(d drive, src *volume) (*volume, error) {
 	return v, nil
 }
 
-// sourceDrive finds the VM that owns the source of an import, and its slot there: "" where
-// none holds it.
+// sourceDrive returns the VM that owns an import's source and the slot it is in, or "" if it is in
+// none.
 func (m *diskMaker) sourceDrive(src *volume, to *storage) (owner *guest, slot string, err error) {
 	l := m.c.lab
 	owner = l.guests[src.vmid]
@@ -261,7 +262,7 @@ func (m *diskMaker) sourceDrive(src *volume, to *storage) (owner *guest, slot st
 	return owner, slot, l.checkMirror(owner, slot, parseDrive(owner.conf[slot]), to.id)
 }
 
-// noSource is the failure of an import from a volume that is not there.
+// noSource returns the error of an import from a nonexistent volume.
 func (m *diskMaker) noSource(volid string, err error) error {
 	name, perr := m.c.lab.parseVolume(volid)
 	if perr != nil {
@@ -299,7 +300,7 @@ func (m *diskMaker) existing(key string, d drive) error {
 	return nil
 }
 
-// spareDisk is the one block device that each node has for its guests.
+// spareDisk is the only block device that each node can pass through to guests.
 const spareDisk, spareDiskSize = "/dev/sdb", 976762584 << 10
 
 func (m *diskMaker) hostDevice(key string, d drive) error {
@@ -311,14 +312,14 @@ func (m *diskMaker) hostDevice(key string, d drive) error {
 	return nil
 }
 
-// logAlloc prints what the storage does when it makes a volume: ZFS and RBD nothing.
+// logAlloc logs the storage's output for a new volume. ZFS and RBD print nothing.
 func logAlloc(log logger, v *volume) {
 	if !namesParents(v.storage.kind) {
 		log("%s", allocLine(v))
 	}
 }
 
-// allocLine is what the storage prints when it makes a volume.
+// allocLine returns what the storage prints when it allocates a volume.
 func allocLine(v *volume) string {
 	path := v.path()
 	switch {
@@ -342,11 +343,11 @@ func allocLine(v *volume) string {
 		path, v.format, layout, v.size, backing)
 }
 
-// transferSteps is how many lines of progress a copy prints, the first and the
-// repeated last aside.
+// transferSteps is how many progress lines a copy prints, not counting the first and the repeated
+// last one.
 const transferSteps = 8
 
-// logTransfer prints the progress of a copy that is done already.
+// logTransfer logs the progress of a copy that has already finished.
 func logTransfer(log logger, size int64, steps int) {
 	for i := range steps + 1 {
 		log("%s", transferLine(size, float64(i)/float64(steps)))
@@ -358,7 +359,7 @@ func transferLine(size int64, part float64) string {
 	return fmt.Sprintf("transferred %s of %s (%.2f%%)", humanSize(part*float64(size)), humanSize(float64(size)), part*100)
 }
 
-// humanSize writes a size with one decimal and a binary unit.
+// humanSize formats a size with one decimal and a binary unit.
 func humanSize(bytes float64) string {
 	unit := "B"
 	for _, next := range []string{"KiB", "MiB", "GiB", "TiB"} {

@@ -13,7 +13,7 @@ var (
 	cloudDrive = regexp.MustCompile(`[:/](?:vm-\d+-)?cloudinit(?:\.(?:raw|qcow2?|qed|vmdk|cloop))?$`)
 )
 
-// isDriveSlot reports whether an option is a slot for a drive; unusedN is not.
+// isDriveSlot reports whether an option is a drive slot, which unusedN is not.
 func isDriveSlot(key string) bool { return driveRE.MatchString(key) }
 
 func isNet(key string) bool { return netRE.MatchString(key) }
@@ -72,14 +72,13 @@ func (d drive) size() int64 {
 
 func (d drive) isCloudInit() bool { return cloudDrive.MatchString(d.file()) }
 
-// isCDROM is true for a cloud-init drive, too.
+// isCDROM reports whether the drive is a CD-ROM, including a cloud-init drive.
 func (d drive) isCDROM() bool { return d["media"] == "cdrom" }
 
-// isPlainCDROM leaves out cloud-init drives.
+// isPlainCDROM reports whether the drive is a CD-ROM other than a cloud-init drive.
 func (d drive) isPlainCDROM() bool { return d.isCDROM() && !d.isCloudInit() }
 
-// newDisk returns storage and size in GiB of "storage:size", which asks for a
-// new volume.
+// newDisk parses "storage:size", which requests a new volume. The size is in GiB.
 func (d drive) newDisk() (storage, gibs string, ok bool) {
 	m := newDiskRE.FindStringSubmatch(d.file())
 	if m == nil {
@@ -88,7 +87,7 @@ func (d drive) newDisk() (storage, gibs string, ok bool) {
 	return m[1], m[2], true
 }
 
-// needed are the options that another one cannot do without.
+// needed pairs each drive option with another option that it requires.
 var needed = [][2]string{
 	{"mbps_max", "mbps"},
 	{"mbps_rd_max", "mbps_rd"},
@@ -101,11 +100,11 @@ var needed = [][2]string{
 	{"iops_wr_max_length", "iops_wr_max"},
 }
 
-// bounds reports whether a limit is set: 0 is none.
+// bounds reports whether a limit is set. 0 means no limit.
 func (d drive) bounds(limit string) bool { return d[limit] != "" && d[limit] != "0" }
 
-// consistent is false for combinations that PVE's parser rejects as "unable to
-// parse drive options".
+// consistent returns false for combinations that PVE's parser rejects with "unable to parse drive
+// options".
 func (d drive) consistent(slot string) bool {
 	for _, pair := range needed {
 		if d.bounds(pair[0]) && !d.bounds(pair[1]) {
@@ -123,7 +122,7 @@ func (d drive) consistent(slot string) bool {
 	return d["snapshot"] == "" && d["format"] == "" && !strings.HasPrefix(slot, "virtio")
 }
 
-// volumeParts splits a volume id.
+// volumeParts splits a volume ID into storage and name.
 func volumeParts(volid string) (storage, name string, ok bool) {
 	if strings.HasPrefix(volid, "/") {
 		return "", "", false

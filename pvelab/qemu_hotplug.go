@@ -8,10 +8,10 @@ import (
 	"strings"
 )
 
-// errWaits marks a change that has to wait for the VM's next start.
+// errWaits marks a change that stays pending until the VM's next start.
 var errWaits = errors.New("waits for the next start")
 
-// fastPlugged options take effect on a running VM at once; so do cloud-init's.
+// fastPlugged options take effect immediately on a running VM, as do cloud-init options.
 var fastPlugged = map[string]bool{
 	"description": true, "hookscript": true, "lock": true, "migrate_downtime": true,
 	"migrate_speed": true, "name": true, "onboot": true, "protection": true, "shares": true,
@@ -22,7 +22,7 @@ func isFastPlugged(key string) bool {
 	return fastPlugged[key] || isCloudInitOption[key] || ipconfigRE.MatchString(key)
 }
 
-// hotplugFeatures is what the hotplug option of the running VM allows.
+// hotplugFeatures returns the features that the running VM's hotplug option enables.
 func (o guestConfig) hotplugFeatures() map[string]bool {
 	value := orDefault(o["hotplug"], "1")
 	if value == "1" {
@@ -35,18 +35,18 @@ func (o guestConfig) hotplugFeatures() map[string]bool {
 	return features
 }
 
-// plugging is one pass over what waits for a running VM.
+// plugging is one pass over the pending changes of a running VM.
 type plugging struct {
 	c        *call
 	g        *guest
 	features map[string]bool
 }
 
-// pluggedBy are the options that need nothing but a feature of hotplug, set or removed.
+// pluggedBy maps an option to the hotplug feature that is all it needs to be set or removed.
 var pluggedBy = map[string]string{"tablet": "usb", "vcpus": "cpu", "memory": "memory"}
 
-// hotplug carries out what a running VM can take, among the modified options;
-// what cannot be done is told per option, and waits.
+// hotplug applies those of the modified options that a running VM supports. Failures are reported
+// per option in failed, and those changes stay pending.
 func (c *call) hotplug(g *guest, modified map[string]bool, failed map[string]string) {
 	for _, key := range sortedKeys(g.pending) {
 		if isFastPlugged(key) {
@@ -86,7 +86,7 @@ func noteProblem(failed map[string]string, key string, err error) {
 	}
 }
 
-// takePending makes a pending value the present one.
+// takePending makes a pending value the current one.
 func (g *guest) takePending(key string) {
 	value := g.pending[key]
 	delete(g.pending, key)
@@ -134,7 +134,7 @@ func waitIf(waits bool) error {
 	return nil
 }
 
-// pluggableSlot is false for the buses that know no hotplug.
+// pluggableSlot reports whether a slot's bus supports hotplug.
 func pluggableSlot(key string) bool {
 	return strings.HasPrefix(key, "scsi") || strings.HasPrefix(key, "virtio")
 }
@@ -145,8 +145,8 @@ func (p *plugging) usb() error {
 	return waitIf(!p.features["usb"] || !modern)
 }
 
-// unplug takes a device away, for which its guest must run: PCI devices leave
-// only when the operating system lets go of them.
+// unplug removes a device. The guest OS must be running, because PCI devices are removed only when
+// it releases them.
 func (p *plugging) unplug(key string) error {
 	if slices.Contains(p.g.bootDisks(), key) && isDriveSlot(key) {
 		return fail("can't unplug bootdisk '%s'", key)
@@ -193,8 +193,8 @@ func (p *plugging) change(key, value string) error {
 	return errWaits
 }
 
-// onlyTrimDiffers reports whether two agent options differ in nothing that the
-// device was made with.
+// onlyTrimDiffers reports whether two agent options differ only in fstrim_cloned_disks, which does
+// not affect the device.
 func onlyTrimDiffers(old, value string) bool {
 	if old == "" {
 		return false
@@ -230,7 +230,7 @@ func (p *plugging) changeNet(key string, n nic) error {
 	return nil
 }
 
-// moveNet changes what lies outside the guest: bridge, VLAN, firewall, rate,
+// moveNet changes the NIC settings that are outside the guest: bridge, VLAN, firewall, rate and
 // link.
 func (p *plugging) moveNet(old, n nic) error {
 	if !sameProps(old, n, "bridge", "tag", "trunks", "firewall") && !p.c.lab.hasBridge(p.g.node, n["bridge"]) {
@@ -279,7 +279,7 @@ func (p *plugging) changeDrive(key string, d drive) error {
 	return waitIf(!pluggableSlot(key))
 }
 
-// applyPending makes everything that waits the configuration of a stopped VM.
+// applyPending applies all pending changes to a stopped VM.
 func (l *Lab) applyPending(c *call, g *guest, failed map[string]string, log logger) {
 	note := func(key string, err error) {
 		text := fmt.Sprintf("unable to apply pending change %s : %s\n", key, err)
@@ -314,11 +314,11 @@ func (l *Lab) applyPending(c *call, g *guest, failed map[string]string, log logg
 	g.dropUsed()
 }
 
-// detach takes a drive off its slot: its volume is removed with force, kept as
-// unusedN without.
+// detach removes a drive from its slot. Its volume is destroyed with force, and kept as unusedN
+// otherwise.
 func (l *Lab) detach(c *call, g *guest, key string, force bool) error {
 	if !parseDrive(g.conf[key]).consistent(key) {
-		return nil // PVE cannot read a cloud-init drive in a virtio slot, and leaves its volume.
+		return nil // PVE cannot parse a cloud-init drive in a virtio slot, and leaves its volume behind.
 	}
 	d := parseDrive(g.conf[key])
 	if !force {
@@ -332,8 +332,8 @@ func (l *Lab) detach(c *call, g *guest, key string, force bool) error {
 	return l.deallocate(c, g, key, d, force)
 }
 
-// registerUnused keeps the volume of a drive that lost its slot as unusedN; a
-// cloud-init drive is removed instead.
+// registerUnused keeps the volume of a detached drive as unusedN. A cloud-init drive is removed
+// instead.
 func (l *Lab) registerUnused(g *guest, d drive) error {
 	if d.isCloudInit() {
 		g.imageValues, g.imageAdded = guestConfig{}, map[string]bool{}
@@ -351,7 +351,7 @@ func (l *Lab) owns(g *guest, volid string) bool {
 	return err == nil && v.vmid == g.vmid
 }
 
-// deallocate removes the volume of a drive, if it is the guest's own.
+// deallocate removes the volume of a drive if the guest owns it.
 func (l *Lab) deallocate(c *call, g *guest, key string, d drive, force bool) error {
 	if !force || d.isPlainCDROM() || !l.owns(g, d.file()) {
 		return nil
@@ -368,8 +368,7 @@ func (l *Lab) deallocate(c *call, g *guest, key string, d drive, force bool) err
 	return l.freeVolume(g.node, d.file())
 }
 
-// usesVolume reports whether another slot than skip, or a snapshot, holds a
-// volume.
+// usesVolume reports whether a slot other than skip, or a snapshot, refers to a volume.
 func (g *guest) usesVolume(skip, volid string) bool {
 	for _, key := range g.conf.drives() {
 		if key != skip && parseDrive(g.conf[key]).file() == volid {

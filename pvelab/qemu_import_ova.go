@@ -7,8 +7,8 @@ import (
 
 const workingStorageParam = "import-working-storage"
 
-// workingStorage is where a disk of an OVA is extracted: the OVA's own storage unless the
-// call names another.
+// workingStorage returns the storage to which an OVA's disk is extracted. It defaults to the OVA's
+// own storage.
 func (c *call) workingStorage(disk volumeName) string {
 	return orDefault(c.params.str(workingStorageParam), disk.storageID)
 }
@@ -53,7 +53,8 @@ func (m *diskMaker) fromOVA(key string, d drive, disk volumeName) error {
 	return nil
 }
 
-// extract makes a volume of a disk in an OVA. One that the lab has made up has any disk.
+// extract creates a volume from a disk in an OVA. A synthetic OVA contains every disk that is
+// requested.
 func (m *diskMaker) extract(disk volumeName) (*volume, error) {
 	s, err := m.storage(m.c.workingStorage(disk))
 	if err != nil {

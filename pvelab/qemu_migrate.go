@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// missingStorages names the storages of a configuration that a node cannot use.
+// missingStorages returns the storages of a configuration whose volumes a node cannot access.
 func (l *Lab) missingStorages(conf guestConfig, node string) []string {
 	var missing []string
 	for _, key := range conf.drives() {
@@ -25,7 +25,7 @@ func (l *Lab) missingStorages(conf guestConfig, node string) []string {
 	return missing
 }
 
-// unusableStorages are those that a node does not have at all.
+// unusableStorages returns the missing storages that are not enabled on the node at all.
 func (l *Lab) unusableStorages(conf guestConfig, node string) []string {
 	return slices.DeleteFunc(l.missingStorages(conf, node), func(id string) bool {
 		return l.storages[id].enabled(node)
@@ -45,7 +45,7 @@ func migratePreconditions(c *call) (any, error) {
 		if name == c.node {
 			continue
 		}
-		// PVE lists the nodes that are allowed here, too, with nothing against them.
+		// PVE also lists the allowed nodes here, with no objections.
 		against := map[string]any{}
 		if missing := c.lab.unusableStorages(g.conf, name); len(missing) > 0 {
 			against["unavailable_storages"] = missing
@@ -98,7 +98,7 @@ func migrateVM(c *call) (any, error) {
 		return nil, fail("can't migrate running VM without --online")
 	}
 	storage := c.params.str("targetstorage")
-	if storage == "1" { // Each volume's own.
+	if storage == "1" { // Each volume keeps its storage ID.
 		storage = ""
 	}
 	if err := c.checkTargetStorage(g, storage, target); err != nil {
@@ -114,8 +114,8 @@ func migrateVM(c *call) (any, error) {
 	return c.lab.startTask(c, c.node, migrateTask[g.kind], strconv.Itoa(g.vmid), m.work), nil
 }
 
-// checkTargetStorage checks the storage that local volumes are copied to, "" for those of
-// the same names.
+// checkTargetStorage checks the storage that local volumes are copied to. An empty id means the
+// storages with the same names.
 func (c *call) checkTargetStorage(g *guest, id, target string) error {
 	if id == "" {
 		if missing := c.lab.unusableStorages(g.conf, target); len(missing) > 0 {
@@ -153,7 +153,7 @@ func (m *migration) logf(t *task, format string, a ...any) {
 	t.logf("%s %s", t.lab.clock.Now().Format("2006-01-02 15:04:05"), fmt.Sprintf(format, a...))
 }
 
-// switchTime is what a migration takes beside its volumes.
+// switchTime is how long a migration takes in addition to copying volumes.
 const switchTime = time.Second
 
 func (m *migration) work(t *task) error {
@@ -190,8 +190,7 @@ func (m *migration) duration(t *task) string {
 	return fmt.Sprintf("%02d:%02d:%02d", int(d.Hours()), int(d.Minutes())%60, int(d.Seconds())%60)
 }
 
-// prepare refuses a VM that is locked, or bound to its node, and a target that
-// does not answer.
+// prepare rejects a VM that is locked or tied to its node, and an unreachable target.
 func (m *migration) prepare() error {
 	g, err := m.lab.vmOn(m.from, m.vmid)
 	if err == nil {
@@ -206,7 +205,7 @@ func (m *migration) prepare() error {
 	return err
 }
 
-// checkReplication keeps a replicated VM that runs among the targets of its jobs.
+// checkReplication restricts a running, replicated VM to the targets of its jobs.
 func (m *migration) checkReplication(g *guest) error {
 	for _, j := range m.lab.replications {
 		if j.guest == m.vmid && j.conf["target"] == m.to && j.conf["remove_job"] != "" {
@@ -219,7 +218,7 @@ func (m *migration) checkReplication(g *guest) error {
 	return nil
 }
 
-// begin locks the VM, lists the volumes that have to be copied, and records their true sizes.
+// begin locks the VM, lists the volumes to copy, and records their actual sizes.
 func (m *migration) begin(t *task) ([]localVolume, error) {
 	g, err := m.lab.vmOn(m.from, m.vmid)
 	if err != nil {
@@ -250,7 +249,7 @@ func (m *migration) begin(t *task) ([]localVolume, error) {
 	return locals, nil
 }
 
-// checkLocal refuses a disk that cannot be copied to another node.
+// checkLocal rejects a disk that cannot be copied to another node.
 func (m *migration) checkLocal(u *volumeUse, v localVolume) error {
 	s, snapshots := v.storage, len(u.snapshots) > 0 && !u.vmstate
 	switch {

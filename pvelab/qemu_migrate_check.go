@@ -6,11 +6,10 @@ import (
 	"strings"
 )
 
-// localDevice are the slots of what may be a device of the node.
+// localDevice matches the slots that may refer to a device of the node.
 var localDevice = regexp.MustCompile(`^(usb|hostpci|serial|parallel|virtiofs)\d+$`)
 
-// localResources are the keys that bind a VM to its node, and the names of the
-// resource mappings among them.
+// localResources returns the keys that tie a VM to its node, and the resource mapping names by key.
 func (g *guest) localResources() (bound []string, mapped map[string]string) {
 	bound, mapped = []string{}, map[string]string{}
 	if g.conf["ivshmem"] != "" {
@@ -31,7 +30,7 @@ func (g *guest) localResources() (bound []string, mapped map[string]string) {
 		switch {
 		case strings.HasPrefix(key, "usb") && strings.EqualFold(device["host"], "spice"):
 		case strings.HasPrefix(key, "serial") && g.conf[key] == "socket":
-		case isPCI && name != "" && g.run == nil: // The target has it, too.
+		case isPCI && name != "" && g.run == nil: // The target has the mapped device too.
 		default:
 			bound = append(bound, key)
 		}
@@ -39,8 +38,8 @@ func (g *guest) localResources() (bound []string, mapped map[string]string) {
 	return bound, mapped
 }
 
-// checkDevices refuses the migration of a VM that has devices of its node. Those
-// of a resource mapping stay behind as long as the VM does not run.
+// checkDevices rejects migrating a VM that uses devices of its node. Mapped devices are allowed if
+// the VM is not running.
 func (m *migration) checkDevices(g *guest) error {
 	bound, mapped := g.localResources()
 	blocking := slices.DeleteFunc(bound, func(key string) bool { return mapped[key] != "" })
@@ -57,8 +56,8 @@ func (m *migration) checkDevices(g *guest) error {
 	return fail("can't live migrate running VM which uses following mapped devices: %s", strings.Join(names, ", "))
 }
 
-// localDisks describes the volumes and images that are on no shared storage,
-// whatever names them: the configuration, a pending change or a snapshot.
+// localDisks describes the volumes and images that are not on shared storage, whether the
+// configuration, a pending change or a snapshot refers to them.
 func (l *Lab) localDisks(g *guest) []map[string]any {
 	list := []map[string]any{}
 	for _, u := range g.volumeUses() {

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// checkMirror refuses what QEMU cannot copy of a running VM's drive to a storage.
+// checkMirror rejects copying a running VM's drive to a storage if QEMU cannot mirror it.
 func (l *Lab) checkMirror(g *guest, key string, d drive, storageID string) error {
 	if g.run == nil || !isDriveSlot(key) {
 		return nil
@@ -33,14 +33,14 @@ func (s *storage) takesIOURing(direct bool) bool {
 
 var machineVersionRE = regexp.MustCompile(`-(\d+)\.\d+`)
 
-// usesBlockdev reports whether the target of a mirror gets an aio setting of its own: from
+// usesBlockdev reports whether the target of a mirror gets its own aio setting, which it does from
 // machine version 10.
 func (l *Lab) usesBlockdev(g *guest) bool {
 	pinned := machineVersionRE.FindStringSubmatch(g.conf["machine"])
 	return l.has(blockdevMirror) && (pinned == nil || number(pinned[1]) >= 10)
 }
 
-// slotOf is the first slot that holds a volume, or "".
+// slotOf returns the first slot that contains a volume, or "".
 func (o guestConfig) slotOf(volid string) string {
 	for _, key := range o.drives() {
 		if parseDrive(o[key]).file() == volid {
@@ -50,9 +50,9 @@ func (o guestConfig) slotOf(volid string) string {
 	return ""
 }
 
-// endMirror ends the copy of a running VM's disk for another drive: its file systems are
-// frozen meanwhile. Without an agent the VM is suspended and then resumed, also one that
-// was paused before.
+// endMirror completes the copy of a running VM's disk to another drive, with the guest's file
+// systems frozen. Without an agent, the VM is suspended and then resumed, even if it was paused
+// before.
 func (l *Lab) endMirror(g *guest, key string, log logger) {
 	log("drive mirror is starting for drive-%s", key)
 	log("all 'mirror' jobs are ready")

@@ -15,7 +15,7 @@ var netModels = map[string]bool{
 
 var netBooleans = map[string]bool{"firewall": true, "link_down": true, "host-tunnel": true}
 
-// nic is a parsed netN option, the model's alias (virtio=MAC) resolved.
+// nic is a parsed netN option, with the model shorthand (virtio=MAC) expanded.
 type nic props
 
 func parseNIC(value string) nic {
@@ -30,7 +30,7 @@ func parseNIC(value string) nic {
 	return nic(p)
 }
 
-// print writes model=MAC first and the rest sorted.
+// print formats the NIC with model=MAC first and the rest sorted.
 func (n nic) print() string {
 	rest := props{}
 	for key, v := range n {
@@ -42,7 +42,7 @@ func (n nic) print() string {
 	return rest.print("model")
 }
 
-// withMAC gives the NIC an address of Proxmox' own range where it has none.
+// withMAC assigns a MAC address from Proxmox's range if the NIC has none.
 func (n nic) withMAC() nic {
 	if n["macaddr"] == "" {
 		n["macaddr"] = randomMAC()
@@ -66,7 +66,7 @@ func newUUID() string {
 
 func indexed(name string, n int) string { return name + strconv.Itoa(n) }
 
-// trunkTags are the VLANs of a trunks list, ranges resolved.
+// trunkTags returns the VLANs of a trunks list, with ranges expanded.
 func trunkTags(trunks string) []string {
 	var tags []string
 	for _, part := range splitList(trunks) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// optionGroups are the options that one privilege covers, as PVE groups them.
+// optionGroups maps each privilege to the options it covers, as PVE groups them.
 var optionGroups = map[string]string{
 	"VM.Config.CPU":     "cores cpu runningcpu cpulimit cpuunits numa smp sockets vcpus",
 	"VM.Config.Memory":  "memory balloon shares allow-ksm",
@@ -38,11 +38,11 @@ var (
 	}()
 	ipconfigRE = regexp.MustCompile(`^ipconfig\d+$`)
 	numaRE     = regexp.MustCompile(`^numa\d+$`)
-	// checkedByValue options ask for privileges that depend on their value.
+	// checkedByValue matches the options whose required privileges depend on their value.
 	checkedByValue = regexp.MustCompile(`^(?:unused|serial|usb|hostpci|virtiofs)\d+$`)
 )
 
-// optionExists reports whether PVE knows an option of that name.
+// optionExists reports whether PVE has an option with that name.
 func optionExists(key string) bool {
 	if isDriveSlot(key) || isNet(key) || optionPrivilege[key] != "" || isCloudInitOption[key] {
 		return true
@@ -53,7 +53,7 @@ func optionExists(key string) bool {
 	return otherOptions[key]
 }
 
-// otherOptions are root's alone, or PVE's own.
+// otherOptions are root-only or internal to PVE.
 var otherOptions = map[string]bool{
 	"affinity": true, "amd-sev": true, "arch": true, "args": true, "hookscript": true, "hugepages": true,
 	"intel-tdx": true, "ivshmem": true, "keephugepages": true, "lock": true, "meta": true, "parent": true,
@@ -61,8 +61,8 @@ var otherOptions = map[string]bool{
 	"vmgenid": true, "vmstate": true, "parallel0": true, "parallel1": true, "parallel2": true,
 }
 
-// checkOptions asks for the privilege of each option, in order. What no
-// privilege covers is root's, and refused even to a token of root.
+// checkOptions checks the privilege for each option, in order. Options that no privilege covers are
+// root-only, and denied even to root's tokens.
 func (c *call) checkOptions(vmid int, pool string, keys []string) error {
 	if c.isRootPassword() {
 		return nil
@@ -85,7 +85,7 @@ func (c *call) checkOption(vmid int, pool, key string) error {
 		if err := c.requireVM(vmid, pool, priv); err != nil || key != "startup" {
 			return err
 		}
-		// The start order changes how the host behaves.
+		// The startup order affects the host's behavior.
 		return c.require("/", "Sys.Modify")
 	case isNet(key):
 		return c.requireVM(vmid, pool, "VM.Config.Network")
@@ -97,8 +97,8 @@ func (c *call) checkOption(vmid int, pool, key string) error {
 	return fail("only root can set '%s' config", key)
 }
 
-// checkDevice asks for what a serial, usb, hostpci, virtiofs or rng0 option's
-// value demands.
+// checkDevice checks the privileges that the value of a serial, usb, hostpci, virtiofs or rng0
+// option requires.
 func (c *call) checkDevice(vmid int, pool, key, value string) error {
 	if c.isRootPassword() {
 		return nil
@@ -152,7 +152,7 @@ func (c *call) checkPCI(vmid int, pool, key string, device props) error {
 	return c.requireVM(vmid, pool, "VM.Config.HWType")
 }
 
-// checkDrive asks for the privilege that changing a slot with this value needs.
+// checkDrive checks the privileges for changing a slot with this value.
 func (c *call) checkDrive(vmid int, value string) error {
 	switch d := parseDrive(value); {
 	case d.isCloudInit():
@@ -164,7 +164,7 @@ func (c *call) checkDrive(vmid int, value string) error {
 	}
 }
 
-// checkBridges asks for the use of every NIC's bridge, or of its VLANs there.
+// checkBridges checks that the caller may use every NIC's bridge, or its VLANs on that bridge.
 func (c *call) checkBridges(conf guestConfig) error {
 	if c.isRootPassword() {
 		return nil
@@ -204,8 +204,8 @@ func (c *call) checkBridge(n nic) error {
 	return nil
 }
 
-// checkStorageAccess asks for what the drives of a change need of their
-// storages. A drive without a storage goes to defaultStorage.
+// checkStorageAccess checks the storage privileges that the drives of a change require. A drive
+// without a storage uses defaultStorage.
 func (c *call) checkStorageAccess(vmid int, conf guestConfig, defaultStorage string) error {
 	for _, key := range conf.drives() {
 		if err := c.checkDriveStorage(vmid, key, parseDrive(conf[key]), defaultStorage); err != nil {
@@ -295,8 +295,8 @@ func (c *call) checkImport(vmid int, key, source string) error {
 	return c.useVolume(vmid, source, "")
 }
 
-// useVolume asks for what using an existing volume needs; content, if given, is
-// the type it must have.
+// useVolume checks that the caller may use an existing volume. If content is set, the volume must
+// have that content type.
 func (c *call) useVolume(vmid int, volid, content string) error {
 	if _, _, ok := volumeParts(volid); !ok {
 		if c.isRootPassword() {

@@ -20,11 +20,11 @@ func (l *Lab) routePower(status string) {
 const (
 	startTime = time.Second
 	stopTime  = 500 * time.Millisecond
-	// cleanupTime is what passes until PVE has cleaned up behind a VM that ended.
+	// cleanupTime is how long PVE takes to clean up after a VM has exited.
 	cleanupTime = time.Second
-	// powerdownTime is what an operating system takes to shut down.
+	// powerdownTime is how long an operating system takes to shut down.
 	powerdownTime = 3 * time.Second
-	// pingTimeout is how long PVE waits for an agent that does not answer.
+	// pingTimeout is how long PVE waits for an unresponsive agent.
 	pingTimeout = 3 * time.Second
 )
 
@@ -68,8 +68,8 @@ func startWorker(vmid int, node string) func(*task) error {
 	}
 }
 
-// prepareStart checks, applies what waited for the start, and makes the
-// cloud-init image.
+// prepareStart runs the checks for a start, applies pending changes and generates the cloud-init
+// image.
 func (l *Lab) prepareStart(node string, vmid int, t *task) error {
 	g, err := l.vmOn(node, vmid)
 	if err != nil {
@@ -96,8 +96,8 @@ func (l *Lab) prepareStart(node string, vmid int, t *task) error {
 	return l.checkHardware(g, t)
 }
 
-// checkHardware fails where a volume or a bridge is missing on the node, or what the VM
-// is to have is more than there is.
+// checkHardware fails if a volume or a bridge is missing on the node, or if the VM needs more CPUs
+// or memory than the node has.
 func (l *Lab) checkHardware(g *guest, t *task) error {
 	lacksEFI := g.conf["bios"] == "ovmf" && g.conf["efidisk0"] == ""
 	const noEFI = "no efidisk configured! Using temporary efivars disk."
@@ -175,8 +175,7 @@ func stopVM(c *call) (any, error) {
 	}), nil
 }
 
-// stoppable returns the VM, nil where it does not run, for a worker that is to
-// stop it.
+// stoppable returns the VM that a worker is about to stop, or nil if it is not running.
 func (t *task) stoppable(node string, vmid int) (g *guest, err error) {
 	t.lab.locked(func() {
 		if g, err = t.lab.vmOn(node, vmid); err != nil {
@@ -192,7 +191,7 @@ func (t *task) stoppable(node string, vmid int) (g *guest, err error) {
 	return g, err
 }
 
-// halt pulls the plug.
+// halt stops a VM without shutting it down.
 func (t *task) halt(node string, vmid int) error {
 	g, err := t.stoppable(node, vmid)
 	if err != nil || g == nil {
@@ -205,7 +204,7 @@ func (t *task) halt(node string, vmid int) error {
 	return nil
 }
 
-// ended is the end of a VM's process: what waited for it is applied now.
+// ended handles the exit of a VM's process and applies its pending changes.
 func (t *task) ended(g *guest) {
 	t.lab.locked(func() {
 		g.run = nil
@@ -237,7 +236,7 @@ func shutdownVM(c *call) (any, error) {
 	}), nil
 }
 
-// timeout is the parameter of that name, or -1.
+// timeout returns the request's timeout parameter, or -1 if it has none.
 func (c *call) timeout() time.Duration {
 	if !c.params.has("timeout") {
 		return -1
@@ -245,7 +244,7 @@ func (c *call) timeout() time.Duration {
 	return time.Duration(c.params.integer("timeout")) * time.Second
 }
 
-// orMinute is the timeout that PVE takes where a call has none.
+// orMinute returns timeout, or PVE's default of one minute if it is negative.
 func orMinute(timeout time.Duration) time.Duration {
 	if timeout < 0 {
 		return time.Minute
@@ -253,8 +252,8 @@ func orMinute(timeout time.Duration) time.Duration {
 	return timeout
 }
 
-// powerdown asks the guest to shut down and waits; the VM's lock file is held
-// all the while, as PVE holds it.
+// powerdown asks the guest to shut down and waits. As in PVE, the VM's lock file is held
+// throughout.
 func (t *task) powerdown(node string, vmid int, timeout time.Duration, force bool) error {
 	g, err := t.stoppable(node, vmid)
 	if err != nil || g == nil {
@@ -285,7 +284,7 @@ func (t *task) powerdown(node string, vmid int, timeout time.Duration, force boo
 	return nil
 }
 
-// shutdownTimeout is the start order's "down", else a minute.
+// shutdownTimeout returns the "down" value of the startup option, which defaults to one minute.
 func (g *guest) shutdownTimeout() time.Duration {
 	if down := parseCount(parseProps(g.conf["startup"], "order")["down"]); down > 0 {
 		return time.Duration(down) * time.Second
@@ -293,8 +292,8 @@ func (g *guest) shutdownTimeout() time.Duration {
 	return time.Minute
 }
 
-// requestShutdown tells the guest by its agent or, where that does not answer,
-// by ACPI; a guest that is still booting, or deaf, does not hear.
+// requestShutdown signals the guest through its agent or, if that does not respond, through ACPI. A
+// guest that is still booting or ignores shutdowns does not react.
 func (t *task) requestShutdown(g *guest) (heard bool, err error) {
 	var agent, answers bool
 	var wait time.Duration
@@ -338,8 +337,8 @@ func rebootVM(c *call) (any, error) {
 	}), nil
 }
 
-// startAgain is what cleans up behind a VM that ended for a reboot: it asks the API for
-// a start, as root. The reboot's task knows nothing of that.
+// startAgain simulates PVE's cleanup after a VM exited for a reboot, which starts the VM through
+// the API as root. The reboot task is unaware of that start.
 func (l *Lab) startAgain(node string, vmid int) {
 	l.tasks.workers.Go(func() {
 		if l.clock.Sleep(l.server.ctx, cleanupTime) != nil {
@@ -350,12 +349,12 @@ func (l *Lab) startAgain(node string, vmid int) {
 				return
 			}
 			root := &call{lab: l, auth: principal{user: rootUser}, node: node, params: params{"vmid": strconv.Itoa(vmid)}}
-			_, _ = startVM(root) // what fails does so in its task.
+			_, _ = startVM(root) // Failures appear in the start task.
 		})
 	})
 }
 
-// mustRun returns the VM if its process runs.
+// mustRun returns the VM, or an error if it is not running.
 func (c *call) mustRun() (*guest, error) {
 	g, err := c.runnable()
 	if err != nil {
@@ -367,7 +366,7 @@ func (c *call) mustRun() (*guest, error) {
 	return g, nil
 }
 
-// instant is a power call whose worker has nothing to wait for.
+// instant returns the handler for a power call whose task does not wait for anything.
 func instant(typ string, act func(l *Lab, g *guest)) handler {
 	return func(c *call) (any, error) {
 		if err := c.refuseRootOnly(); err != nil {
@@ -402,7 +401,7 @@ var (
 	resumeVM = instant("qmresume", func(_ *Lab, g *guest) { g.run.paused = false })
 )
 
-// suspendVM pauses. The lab keeps no memory images, so todisk is refused.
+// suspendVM pauses a VM. The lab stores no memory images, so todisk is rejected.
 func suspendVM(c *call) (any, error) {
 	if c.params.boolean("todisk") {
 		return nil, fail("the lab cannot suspend VM %d to disk", c.params.integer("vmid"))
@@ -410,7 +409,7 @@ func suspendVM(c *call) (any, error) {
 	return pauseVM(c)
 }
 
-// abortTasks stops the running workers of a type and id.
+// abortTasks stops the running tasks with a type and ID.
 func (l *Lab) abortTasks(typ, id string) {
 	l.tasks.mu.Lock()
 	defer l.tasks.mu.Unlock()

@@ -21,7 +21,7 @@ func (l *Lab) routeSnapshots(base string) {
 
 const snapshotTime = 300 * time.Millisecond
 
-// snapshot is the configuration that a snapshot holds.
+// snapshot returns the configuration stored in a snapshot.
 func (g *guest) snapshot(name string) (guestConfig, error) {
 	snap, ok := g.snapshots[name]
 	if !ok {
@@ -124,7 +124,8 @@ func (c *call) snapshotTask(typ string, steps ...func(t *task) snapshotStep) str
 	})
 }
 
-// reservedNames are those that no snapshot has. PVE makes a container's "vzdump" itself.
+// reservedNames are the names that a snapshot cannot have. PVE creates a container's "vzdump"
+// snapshot itself.
 var reservedNames = map[string][]string{kindQemu: {"current", "pending"}, kindLXC: {"current", "vzdump"}}
 
 func snapshotCreate(c *call) (any, error) {
@@ -132,7 +133,7 @@ func snapshotCreate(c *call) (any, error) {
 	if slices.Contains(reservedNames[c.kind()], name) {
 		return nil, fail("unable to use snapshot name '%s' (reserved name)", name)
 	}
-	if _, err := c.namedGuest(); err != nil && c.kind() != kindLXC { // of a container the task says so.
+	if _, err := c.namedGuest(); err != nil && c.kind() != kindLXC { // For a container, the task reports this.
 		return nil, err
 	}
 	prepare := func(t *task) snapshotStep {
@@ -148,8 +149,8 @@ func snapshotCreate(c *call) (any, error) {
 	return c.snapshotTask("snapshot", prepare, commit), nil
 }
 
-// prepareSnapshot copies the configuration. The memory is kept of a VM that runs, in a volume
-// of its own.
+// prepareSnapshot copies the configuration. If memory is set, a running VM's memory is saved to a
+// separate volume.
 func (t *task) prepareSnapshot(g *guest, name, description string, memory bool) error {
 	if g.isTemplate() {
 		return fail("you can't take a snapshot if it's a template")
@@ -176,7 +177,7 @@ func (t *task) prepareSnapshot(g *guest, name, description string, memory bool) 
 	g.snapshots[name] = snap
 	t.lab.takeVolumeSnapshots(g, name)
 	g.conf["lock"] = "snapshot"
-	for _, key := range snap.drives() { // a container's are not mentioned.
+	for _, key := range snap.drives() { // A container's volumes are not logged.
 		if d := parseDrive(snap[key]); !d.isCDROM() {
 			t.logf("snapshotting 'drive-%s' (%s)", key, d.file())
 		}
@@ -184,7 +185,8 @@ func (t *task) prepareSnapshot(g *guest, name, description string, memory bool) 
 	return nil
 }
 
-// allocState makes the volume for a VM's memory: twice its size, and room for the devices.
+// allocState allocates the volume for a VM's memory: twice the memory size, plus room for device
+// state.
 func (l *Lab) allocState(g *guest, snapshot string) (*volume, error) {
 	id := g.conf["vmstatestorage"]
 	for _, key := range g.conf.drives() {
@@ -200,8 +202,7 @@ func (l *Lab) allocState(g *guest, snapshot string) (*volume, error) {
 	return s.alloc(g.node, g.vmid, "raw", file, (2*g.memory()+500)*mib)
 }
 
-// forSnapshot copies what a snapshot keeps of a configuration, or a rollback
-// of a snapshot.
+// forSnapshot copies the options that a snapshot saves and a rollback restores.
 func (o guestConfig) forSnapshot() guestConfig {
 	out := guestConfig{}
 	for key, value := range o {
@@ -247,8 +248,8 @@ func snapshotDelete(c *call) (any, error) {
 	return c.snapshotTask("delsnapshot", prepare, remove), nil
 }
 
-// removeSnapshot hands its parent on to those that had it as theirs, and keeps
-// volumes that only the snapshot held as unusedN.
+// removeSnapshot deletes a snapshot and reparents its children. Volumes that only the snapshot
+// referred to are kept as unusedN.
 func (g *guest) removeSnapshot(name string) error {
 	snap := g.snapshots[name]
 	delete(g.snapshots, name)
@@ -300,7 +301,7 @@ func snapshotRollback(c *call) (any, error) {
 	}
 	apply := func(t *task) snapshotStep {
 		return func(g *guest) error {
-			// A VM whose memory is in the snapshot goes on with it.
+			// A VM whose snapshot includes memory resumes from it.
 			if err := t.lab.rollBack(g, name); err != nil || !start && g.snapshots[name]["vmstate"] == "" {
 				return err
 			}
@@ -311,8 +312,8 @@ func snapshotRollback(c *call) (any, error) {
 	return c.snapshotTask("rollback", prepare, apply), nil
 }
 
-// rollBack restores configuration and sizes; description and unusedN stay, and
-// volumes that the snapshot does not know become unusedN.
+// rollBack restores the configuration and sizes. The description and unusedN keys are kept, and
+// volumes that are not in the snapshot become unusedN.
 func (l *Lab) rollBack(g *guest, name string) error {
 	snap := g.snapshots[name]
 	conf := snap.forSnapshot()

@@ -8,7 +8,8 @@ import (
 
 const mib = 1 << 20
 
-// vmStatus is a VM in the node's list; full adds what PVE asks QEMU.
+// vmStatus returns a VM's entry in its node's list. full adds the values that PVE queries from
+// QEMU.
 func (l *Lab) vmStatus(g *guest, full bool) map[string]any {
 	s := map[string]any{
 		"vmid": g.vmid, "status": g.status(), "name": g.name(), "cpus": l.usableCPUs(g),
@@ -92,7 +93,7 @@ func orDefault(value, otherwise string) string {
 	return value
 }
 
-// memory is the configured size in MiB.
+// memory returns the configured size in MiB.
 func (g *guest) memory() int64 { return memoryOf(g.conf["memory"]) }
 
 func memoryOf(value string) int64 {
@@ -128,8 +129,8 @@ func (g *guest) hasSerial() bool {
 	return false
 }
 
-// bootDiskSize is the size of the first disk in the boot order, which PVE shows
-// as the VM's disk.
+// bootDiskSize returns the size of the first disk in the boot order, which PVE shows as the VM's
+// disk size.
 func (g *guest) bootDiskSize() int64 {
 	for _, slot := range g.bootDisks() {
 		value, ok := g.conf[slot]
@@ -153,7 +154,7 @@ func (g *guest) bootDisks() []string {
 	return nil
 }
 
-// bootOrder is the list in "order=…", nil where the option has another form.
+// bootOrder returns the list in "order=…", or nil if the option has another form.
 func bootOrder(boot string) []string {
 	return splitList(parseProps(strings.TrimSpace(boot), "legacy")["order"])
 }
@@ -165,7 +166,7 @@ func printBootOrder(devices []string) string {
 	return "order=" + strings.Join(devices, ";")
 }
 
-// defaultBootOrder is the first disk, the first CD-ROM and the first NIC.
+// defaultBootOrder returns the first disk, the first CD-ROM and the first NIC.
 func (o guestConfig) defaultBootOrder() []string {
 	var devices []string
 	for _, cdrom := range []bool{false, true} {
@@ -184,7 +185,7 @@ func (o guestConfig) defaultBootOrder() []string {
 	return devices
 }
 
-// vmCurrent answers …/status/current.
+// vmCurrent handles …/status/current.
 func vmCurrent(c *call) (any, error) {
 	g, err := c.vm()
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 	"strings"
 )
 
-// apply writes the change into [PENDING] and carries out what need not wait. A
-// failed hotplug leaves the change pending all the same.
+// apply writes the change to [PENDING] and applies whatever can take effect now. If a hotplug
+// fails, the change stays pending.
 func (ch *configChange) apply(log logger) error {
 	g, err := ch.load()
 	if err != nil {
@@ -57,16 +57,16 @@ func (ch *configChange) apply(log logger) error {
 	return ch.c.carryOut(g, modified, log)
 }
 
-// hashOrder is an order that a Perl hash may give keys. What comes before a key that fails
-// stays pending.
+// hashOrder sorts keys into an order that a Perl hash might produce. Keys processed before a
+// failing key stay pending.
 func (l *Lab) hashOrder(keys []string) []string {
 	place := func(key string) int { return slices.Index(append(slices.Clip(l.firstKeys), key), key) }
 	slices.SortStableFunc(keys, func(a, b string) int { return place(a) - place(b) })
 	return keys
 }
 
-// carryOut applies what waits: all of it to a stopped VM, to a running one what
-// can be plugged.
+// carryOut applies the pending changes: all of them to a stopped VM, and the hot-pluggable ones to
+// a running VM.
 func (c *call) carryOut(g *guest, modified map[string]bool, log logger) error {
 	errors := map[string]string{}
 	if g.run != nil {
@@ -90,7 +90,7 @@ func (ch *configChange) takeReverts(g *guest) {
 	}
 }
 
-// deleteOption marks an option for deletion; false where it was not set.
+// deleteOption marks an option for deletion. It returns false if the option was not set.
 func (ch *configChange) deleteOption(g *guest, key string, log logger) (bool, error) {
 	value, set := g.conf[key]
 	pending, isPending := g.pending[key]
@@ -203,7 +203,7 @@ func (ch *configChange) touches(g *guest, key string) bool {
 	return pending || set || slices.Contains(ch.delete, key)
 }
 
-// mayReplace asks for what changing the present value needs.
+// mayReplace checks the privileges for replacing the current value.
 func (ch *configChange) mayReplace(key, old string) error {
 	switch {
 	case isDriveSlot(key):
@@ -262,7 +262,7 @@ func keepTPMVersion(old, value string) error {
 	return fail("cannot change TPM state version after creation")
 }
 
-// checkBoot refuses devices that do not exist. Only a create may name them.
+// checkBoot rejects nonexistent boot devices, which only a create may specify.
 func (ch *configChange) checkBoot(g *guest, value string) (string, error) {
 	devices := bootOrder(value)
 	if len(devices) == 0 {
@@ -284,8 +284,8 @@ func (ch *configChange) checkBoot(g *guest, value string) (string, error) {
 
 var hashedRE = regexp.MustCompile(`^\$(?:[156]|2[ay])(?:\$.+){2}`)
 
-// hashedPassword hashes a cloud-init password unless it is hashed already, or
-// meant for Windows. The text has the form of PVE's salted SHA-256 crypt.
+// hashedPassword hashes a cloud-init password, unless it is already hashed or is for Windows. The
+// result only has the format of PVE's salted SHA-256 crypt.
 func hashedPassword(value, ostype string) string {
 	if hashedRE.MatchString(value) || isWindows(ostype) {
 		return value
@@ -298,7 +298,7 @@ func hashedPassword(value, ostype string) string {
 
 func isWindows(ostype string) bool { return strings.HasPrefix(ostype, "w") }
 
-// pinnedMachine is the machine type that PVE pins a Windows guest to, or "".
+// pinnedMachine returns the machine type that PVE pins a Windows guest to, or "".
 func (l *Lab) pinnedMachine(machine, ostype string) string {
 	p, version := parseProps(machine, "type"), qemuMachine
 	if l.has(machineRevisions) {
@@ -318,8 +318,8 @@ func (l *Lab) pinnedMachine(machine, ostype string) string {
 	return p.print("type")
 }
 
-// checkMachine refuses a virtual IOMMU that the machine cannot have. A create
-// goes without it, a start does not.
+// checkMachine rejects a virtual IOMMU that the machine type does not support. A create skips this
+// check, but a start does not.
 func checkMachine(value string) error {
 	p := parseProps(value, "type")
 	switch bits := p["aw-bits"]; {
@@ -338,7 +338,7 @@ const (
 	qemuMachine = "10.0"
 )
 
-// parseCount reads a whole number, 0 where there is none.
+// parseCount parses an integer, and returns 0 if value is not one.
 func parseCount(value string) int64 {
 	n, err := strconv.ParseInt(value, 10, 64)
 	if err != nil {

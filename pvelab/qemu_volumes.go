@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// resizeDisk leaves everything but the form of its parameters to the worker, as
-// PVE does: a missing disk or a shrink shows in the task only.
+// resizeDisk validates only the format of its parameters before it starts the task, as PVE does. A
+// missing disk or an attempt to shrink fails only in the task.
 func resizeDisk(c *call) (any, error) {
 	if err := c.refuseForToken("skiplock"); err != nil {
 		return nil, err
@@ -98,7 +98,7 @@ func moveDisk(c *call) (any, error) {
 	return c.toGuestOrStorage(m.reassign, m.move)
 }
 
-// toGuestOrStorage moves a volume to where the call says.
+// toGuestOrStorage moves a volume to the guest or the storage that the request specifies.
 func (c *call) toGuestOrStorage(toGuest, toStorage func() (any, error)) (any, error) {
 	switch {
 	case c.params.integer("target-vmid") != 0:
@@ -164,7 +164,7 @@ func (m *moving) checkMove() (*guest, drive, error) {
 	return g, d, nil
 }
 
-// checkModified is the digest check of the calls that word it differently.
+// checkModified is the digest check for calls that use a different message than checkDigest.
 func (g *guest) checkModified(digest string) error {
 	if digest != "" && digest != g.digest() {
 		return fail("detected modified configuration - file changed by other user? Try again.")
@@ -188,7 +188,7 @@ func (m *moving) copy(t *task) error {
 	if err != nil {
 		return err
 	}
-	if m.slot == "efidisk0" { // It is copied without a word.
+	if m.slot == "efidisk0" { // PVE logs no progress for it.
 		err = t.sleep(copyTime(v.size))
 	} else {
 		err = transfer(t, v.size)
@@ -226,7 +226,7 @@ func (m *moving) newVolume(t *task, g *guest, d drive) (*volume, error) {
 	return v, nil
 }
 
-// swap puts the copy into the slot; the source is removed or kept as unusedN.
+// swap puts the copy into the slot. The source is removed or kept as unusedN.
 func (m *moving) swap(t *task, g *guest, d drive, v *volume, old string) error {
 	if g.isTemplate() {
 		base, err := t.lab.makeBase(g.node, v.volid)
@@ -418,8 +418,8 @@ func (l *Lab) convert(node string, vmid int, only string) error {
 	return nil
 }
 
-// vmFeature answers …/feature: whether the VM's volumes can be snapshotted,
-// cloned or copied, and the nodes that reach them all.
+// vmFeature handles …/feature: whether the VM's volumes can be snapshotted, cloned or copied, and
+// which nodes can access all of them.
 func vmFeature(c *call) (any, error) {
 	snap := c.params.str("snapname")
 	g, conf, err := configAt(c.runnable, snap)
@@ -439,8 +439,8 @@ func (l *Lab) hasFeature(conf guestConfig, feature, snap string) bool {
 	return true
 }
 
-// nodesFor lists the nodes from which every volume of a configuration can be
-// used: one of its own, where some volume is local.
+// nodesFor returns the nodes that can access every volume of a configuration. If any volume is
+// local, that is only the guest's own node.
 func (l *Lab) nodesFor(g *guest, conf guestConfig) []string {
 	nodes := []string{}
 	for _, node := range sortedKeys(l.nodes) {

@@ -13,28 +13,29 @@ import (
 	"net/url"
 )
 
-// remoteFile is what a server has at a URL.
+// remoteFile is a file that a server provides at a URL.
 type remoteFile struct {
-	// data are nil where the lab made the file up.
+	// data is nil for a synthetic file.
 	data []byte
 	size int64
-	// unpackedSize is that of what a made-up file was packed from; 0 for its own.
+	// unpackedSize is the decompressed size of a synthetic file. 0 means the same as size.
 	unpackedSize int64
-	// kind is its media type, where the server tells one.
+	// kind is the media type, if the server reports one.
 	kind string
-	// algorithm and checksum are what the file was loaded with.
+	// algorithm and checksum are those that the file was downloaded with.
 	algorithm, checksum string
 }
 
-// remote answers for the servers from which nodes load files. There is no file where
-// nobody listens; the error of one that is there is the server's status.
+// remote stands in for the servers that nodes download files from. If the server is unreachable,
+// the file is nil. If it responds with an error, the file is non-nil and the error is the HTTP
+// status.
 type remote func(ctx context.Context, url string) (*remoteFile, error)
 
-// madeUpSize is the size in bytes of files that the lab makes up.
+// madeUpSize is the size of synthetic files in bytes.
 const madeUpSize = 64 << 20
 
-// fetch really asks servers on this machine's own loopback, which are a test's. It makes
-// up what all others have: the lab reaches nobody, and needs no network.
+// fetch makes real requests only to loopback servers, which belong to tests. For any other host it
+// returns a synthetic file, so the lab needs no network.
 func fetch(ctx context.Context, from string) (*remoteFile, error) {
 	parsed, err := url.Parse(from)
 	if err != nil {
@@ -62,7 +63,7 @@ func fetch(ctx context.Context, from string) (*remoteFile, error) {
 	return &remoteFile{data: data, size: int64(len(data)), kind: response.Header.Get("Content-Type")}, nil
 }
 
-// hostOf is the host and port that wget connects to.
+// hostOf returns the host and port that wget connects to.
 func hostOf(from string) (string, error) {
 	parsed, err := url.Parse(from)
 	if err != nil {
@@ -75,14 +76,14 @@ func hostOf(from string) (string, error) {
 	return net.JoinHostPort(parsed.Hostname(), port), nil
 }
 
-// unpack replaces the file by what it was packed from.
+// unpack decompresses the file in place.
 func (f *remoteFile) unpack(compression string) error {
 	f.algorithm, f.checksum = "", ""
 	if f.data == nil {
 		f.size = cmp.Or(f.unpackedSize, f.size)
 		return nil
 	}
-	if compression == "zst" && bytes.HasPrefix(f.data, []byte("\x1f\x8b")) { // zstd reads gzip, too.
+	if compression == "zst" && bytes.HasPrefix(f.data, []byte("\x1f\x8b")) { // zstd also reads gzip.
 		compression = "gz"
 	}
 	var from io.Reader
@@ -104,7 +105,7 @@ func (f *remoteFile) unpack(compression string) error {
 	return nil
 }
 
-// hold gives a volume what was loaded for it.
+// hold stores a downloaded file as the volume's content.
 func (v *volume) hold(file *remoteFile) {
 	v.data, v.loaded = file.data, *file
 	if v.content != "import" {

@@ -5,22 +5,22 @@ import (
 	"strings"
 )
 
-// replicationState is replication.cfg and what each job's runs left behind.
+// replicationState is replication.cfg and the state of each job's runs.
 type replicationState struct {
 	replications map[string]*replication
-	// failing are the texts that jobs are to fail with, by id.
+	// failing are the injected error messages, by job ID.
 	failing map[string]string
 }
 
-// replication is a job that copies a guest's volumes to another node. Its id is
-// the guest's with a number, such as 110-0.
+// replication is a job that copies a guest's volumes to another node. Its ID is the VMID and a job
+// number, such as 110-0.
 type replication struct {
 	guest, number int
 	conf          section
-	// lastTry and lastSync are Unix times, 0 for never; lastSync is when the last
-	// run that succeeded began.
+	// lastTry and lastSync are Unix times, or 0 for never. lastSync is the start of the last
+	// successful run.
 	lastTry, lastSync int64
-	// aged is by how many seconds lastTry was made older.
+	// aged is the number of seconds by which lastTry was backdated.
 	aged     int64
 	failures int
 	failure  string
@@ -49,8 +49,8 @@ func (l *Lab) routeReplication() {
 	l.handle("POST", run+"/schedule_now", replicationNow)
 }
 
-// requireReplicate demands the right to change a guest's jobs; where it has no
-// privilege of its own, another one was checked by now.
+// requireReplicate requires the privilege to change a guest's jobs. On versions without
+// VM.Replicate, another privilege has already been checked.
 func (c *call) requireReplicate(vmid int) error {
 	if !c.lab.has(replicatePrivilege) {
 		return nil
@@ -58,7 +58,7 @@ func (c *call) requireReplicate(vmid int) error {
 	return c.require(guestPath(vmid), "VM.Replicate")
 }
 
-// parseJobID splits a verified id.
+// parseJobID splits a validated job ID.
 func parseJobID(id string) (guest, number int) {
 	first, second, _ := strings.Cut(id, "-")
 	guest, _ = strconv.Atoi(first)
@@ -66,7 +66,8 @@ func parseJobID(id string) (guest, number int) {
 	return guest, number
 }
 
-// showReplication shows a job. PVE takes the guest and the number out of the id.
+// showReplication formats a job for a response. PVE derives the guest and the job number from the
+// ID.
 func (l *Lab) showReplication(id string) map[string]any {
 	j := l.replications[id]
 	out := j.conf.show("disable", "rate")
@@ -84,7 +85,7 @@ func replicationList(c *call) (any, error) {
 	return out, nil
 }
 
-// job is the job that a call names.
+// job returns the job that the request names, or an error formatted from otherwise.
 func (c *call) job(otherwise string) (*replication, error) {
 	j := c.lab.replications[c.params.str("id")]
 	if j == nil {
@@ -126,7 +127,7 @@ func replicationCreate(c *call) (any, error) {
 	switch {
 	case g == nil:
 		return nil, fail("Guest '%d' does not exist.", vmid)
-	case l.clusterName == "" || l.nodes[target] == nil: // a standalone node has no members
+	case l.clusterName == "" || l.nodes[target] == nil: // A standalone node has no cluster members.
 		return nil, fail("Target '%s' does not exist.", target)
 	case c.params.has("source") && c.params.str("source") != g.node:
 		return nil, fail("Source '%s' does not match current node of guest '%d' (%s)", c.params.str("source"), vmid, g.node)
@@ -152,7 +153,7 @@ func replicationCreate(c *call) (any, error) {
 	return nothing(c)
 }
 
-// replicatesTo reports whether a guest has a job to a node: PVE keeps one at most.
+// replicatesTo reports whether a guest has a job that targets a node. PVE allows at most one.
 func (l *Lab) replicatesTo(vmid int, target string) bool {
 	for _, j := range l.replications {
 		if j.guest == vmid && j.conf["target"] == target {
@@ -172,8 +173,8 @@ func (l *Lab) isReplicated(vmid int) bool {
 	return false
 }
 
-// replicatable counts a guest's own volumes on ZFS, the only storage that PVE replicates. It
-// fails for one on another local storage, unless the volume is left out.
+// replicatable counts a guest's own volumes on ZFS, the only storage that PVE replicates. It fails
+// for a volume on other local storage, unless the volume is excluded from replication.
 func (l *Lab) replicatable(g *guest) (n int, err error) {
 	for _, u := range g.volumeUses() {
 		id, _, _ := volumeParts(u.volid)
@@ -197,8 +198,8 @@ func (l *Lab) checkReplicatable(g *guest) error {
 	return err
 }
 
-// checkNewReplicatable refuses to write a volume that would end a guest's replication.
-// Moving one is not checked.
+// checkNewReplicatable rejects adding a volume that would break a guest's replication. Volume moves
+// are not checked.
 func (l *Lab) checkNewReplicatable(vmid int, set guestConfig, keys []string) error {
 	if !l.isReplicated(vmid) {
 		return nil
@@ -217,7 +218,7 @@ func (l *Lab) checkNewReplicatable(vmid int, set guestConfig, keys []string) err
 	return nil
 }
 
-// turnReplications has the jobs of a guest that was migrated run where it is.
+// turnReplications makes the jobs of a migrated guest run on its new node.
 func (l *Lab) turnReplications(vmid int) {
 	for _, j := range l.replications {
 		if j.guest == vmid {
@@ -226,7 +227,7 @@ func (l *Lab) turnReplications(vmid int) {
 	}
 }
 
-// replicationOptions are what a job's change can take away.
+// replicationOptions determines which options an update can delete.
 var replicationOptions = properties{required: words("target"), optional: words("disable comment rate schedule remove_job source")}
 
 func replicationUpdate(c *call) (any, error) {
@@ -252,7 +253,7 @@ func replicationUpdate(c *call) (any, error) {
 	return nothing(c)
 }
 
-// replicationDelete marks a job; its next run removes it.
+// replicationDelete marks a job for removal by its next run.
 func replicationDelete(c *call) (any, error) {
 	guest, _ := parseJobID(c.params.str("id"))
 	if err := c.requireReplicate(guest); err != nil {

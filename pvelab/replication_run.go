@@ -10,14 +10,14 @@ import (
 const (
 	// replicationRound is how often pvescheduler looks for jobs that are due.
 	replicationRound = time.Minute
-	// replicationTime is what one run takes.
+	// replicationTime is how long one run takes.
 	replicationTime = 3 * time.Second
-	// usualSchedule is that of a job that has none.
+	// usualSchedule is the default schedule of a job.
 	usualSchedule = "*/15"
 )
 
-// FailReplication makes a job's runs fail with a text, or succeed again with "".
-// The job need not exist yet.
+// FailReplication makes a replication job's runs fail with the given error text. An empty text
+// clears the fault. The job need not exist yet.
 func (f *Faults) FailReplication(id, text string) {
 	f.lab.locked(func() {
 		if f.lab.failing[id] = text; text == "" {
@@ -26,8 +26,8 @@ func (f *Faults) FailReplication(id, text string) {
 	})
 }
 
-// AgeReplication makes a job's last run and last success so much older. It is no sooner
-// due for that.
+// AgeReplication backdates a replication job's last attempt and last success by age, without
+// changing when the job is next due. It fails if the job does not exist.
 func (f *Faults) AgeReplication(id string, age time.Duration) error {
 	var err error
 	f.lab.locked(func() {
@@ -44,7 +44,7 @@ func (f *Faults) AgeReplication(id string, age time.Duration) error {
 	return err
 }
 
-// replicate is pvescheduler on every node until ctx ends.
+// replicate simulates pvescheduler on every node until ctx is done.
 func (l *Lab) replicate(ctx context.Context) {
 	for l.clock.Sleep(ctx, replicationRound) == nil {
 		l.runReplications(ctx)
@@ -65,7 +65,8 @@ func (l *Lab) runReplications(ctx context.Context) {
 	}
 }
 
-// dueReplication begins the next job that is due and did not run yet, "" where there is none.
+// dueReplication starts the next job that is due and has not run yet, and returns its ID, or "" if
+// there is none.
 func (l *Lab) dueReplication(ran map[string]bool) string {
 	now := l.clock.Now().Unix()
 	for _, id := range sortedKeys(l.replications) {
@@ -83,8 +84,8 @@ func (l *Lab) dueReplication(ran map[string]bool) string {
 	return ""
 }
 
-// source is the node that a job runs on: its guest's. A guest that moved to its
-// own target has the job turn around.
+// source returns the node that a job runs on, which is its guest's node. If the guest has moved to
+// the job's target, it reverses the job's direction.
 func (l *Lab) source(j *replication) *node {
 	g := l.guests[j.guest]
 	if g == nil {
@@ -97,9 +98,8 @@ func (l *Lab) source(j *replication) *node {
 	return l.nodes[g.node]
 }
 
-// nextReplication is the Unix time of a job's next run, 0 for never: a job that
-// failed is tried again after 5, 10, 15 and then 30 minutes, while its target is
-// online.
+// nextReplication returns the Unix time of a job's next run, or 0 for never. A failed job is
+// retried after 5, 10, 15 and then 30 minutes, as long as its target is online.
 func (l *Lab) nextReplication(j *replication) int64 {
 	if j.conf["remove_job"] != "" {
 		return 1
@@ -117,12 +117,12 @@ func (l *Lab) nextReplication(j *replication) int64 {
 	return j.after(l.clock.scale(interval(orDefault(j.conf["schedule"], usualSchedule))))
 }
 
-// after is the Unix time so long after the last try, never 0.
+// after returns the Unix time d after the last attempt. It is never 0.
 func (j *replication) after(d time.Duration) int64 {
 	return max(1, j.lastTry+j.aged+int64(d.Seconds()))
 }
 
-// endReplication notes what became of a job's run.
+// endReplication records the result of a job's run.
 func (l *Lab) endReplication(id string) {
 	j := l.replications[id]
 	if j == nil {
@@ -156,7 +156,7 @@ func (l *Lab) endReplication(id string) {
 	j.log = append(j.log, fmt.Sprintf("%s: end replication job", id))
 }
 
-// showRun is a job with its state, as its node shows it.
+// showRun returns a job with its state, as its node reports it.
 func (l *Lab) showRun(id string) map[string]any {
 	j := l.replications[id]
 	out := l.showReplication(id)
@@ -175,7 +175,7 @@ func (l *Lab) showRun(id string) map[string]any {
 	return out
 }
 
-// onNode reports whether a job runs on the node that answers.
+// onNode reports whether a job runs on the request's node.
 func (c *call) onNode(j *replication) bool {
 	n := c.lab.source(j)
 	return n != nil && n.name == c.node && j.conf["target"] != c.node
@@ -224,7 +224,7 @@ func replicationLog(c *call) (any, error) {
 	return counted{data: lines, total: len(lines)}, nil
 }
 
-// replicationNow lets a job that has run before be due at once.
+// replicationNow makes a job that has run before due immediately.
 func replicationNow(c *call) (any, error) {
 	guest, _ := parseJobID(c.params.str("id"))
 	if err := c.requireReplicate(guest); err != nil {
@@ -238,14 +238,13 @@ func replicationNow(c *call) (any, error) {
 	return nothing(c)
 }
 
-// intervals of the calendar events that have a name.
+// intervals are the periods of the named calendar events.
 var intervals = map[string]time.Duration{
 	"minutely": time.Minute, "hourly": time.Hour, "daily": 24 * time.Hour, "weekly": 7 * 24 * time.Hour,
 }
 
-// interval is how far apart a calendar event's times are: the lab's clock keeps
-// distances, not times of day. Every other event than "*/15" and the named ones is
-// daily.
+// interval returns the period of a calendar event, since the lab simulates intervals and not times
+// of day. Any event other than "*/N" and the named ones is treated as daily.
 func interval(schedule string) time.Duration {
 	if d, ok := intervals[schedule]; ok {
 		return d

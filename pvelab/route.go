@@ -10,36 +10,36 @@ import (
 	"terraform-provider-proxmox/pvelab/internal/apischema"
 )
 
-// call is one request on its way through a handler.
+// call is one API request as a handler sees it.
 type call struct {
 	lab    *Lab
 	ctx    context.Context //nolint:containedctx // a call lives no longer than its request.
 	auth   principal
 	method string
-	// userAgent is what the client calls itself.
+	// userAgent is the client's User-Agent header.
 	userAgent string
-	// path is the request's path below /api2/json.
+	// path is the request's path relative to /api2/json.
 	path   string
 	params params
-	// node is the {node} of the path, or the node that answers.
+	// node is the {node} in the path, or else the node that received the request.
 	node string
-	// via is the node whose endpoint was asked.
+	// via is the node that received the request.
 	via string
 	// upload is the file of a multipart request.
 	upload *upload
-	// instant has its tasks take no time; see [Lab.Do].
+	// instant makes the call's tasks take no time; see [Lab.Do].
 	instant bool
 
-	// later is what unlocked asked for.
+	// later are the functions queued by unlocked.
 	later []func()
 }
 
-// unlocked asks for something to be done after the handler, without the lab's
-// lock, before the answer goes out.
+// unlocked queues f to run without the lab's lock, after the handler and before the response is
+// sent.
 func (c *call) unlocked(f func()) { c.later = append(c.later, f) }
 
-// handler answers a call whose parameters and permissions were checked. Its
-// value becomes "data".
+// handler handles a call whose parameters and permissions have been checked. Its result becomes
+// "data" in the response.
 type handler func(c *call) (any, error)
 
 // route is one method of one path of the API.
@@ -54,8 +54,7 @@ type router struct {
 	root   *pathNode
 }
 
-// pathNode is a position in the tree of paths; PVE prefers a fixed name to a
-// placeholder.
+// pathNode is a node in the path tree. As in PVE, a fixed name takes precedence over a placeholder.
 type pathNode struct {
 	fixed   map[string]*pathNode
 	any     *pathNode
@@ -63,13 +62,13 @@ type pathNode struct {
 	methods map[string]*route
 }
 
-// greedy placeholders take the rest of the path, slashes included.
+// greedy placeholders match the rest of the path, including slashes.
 var greedy = map[string]bool{"volume": true, "cidr": true}
 
 func newRouter() *router { return &router{root: &pathNode{}} }
 
-// Reads are the paths that the lab answers to GET, with placeholders as PVE's schema
-// writes them ("/nodes/{node}/qemu"), sorted.
+// Reads returns the sorted paths for which the lab serves GET, with placeholders as in PVE's API
+// schema ("/nodes/{node}/qemu").
 func (l *Lab) Reads() []string {
 	var paths []string
 	for _, rt := range l.router.routes {
@@ -102,7 +101,7 @@ func apiIndex(*call) (any, error) {
 	return subdirs("subdir", "version", "cluster", "nodes", "storage", "access", "pools"), nil
 }
 
-// handle registers the handler of a method and a path as the schema writes it.
+// handle registers the handler for a method and a path, written as in the schema.
 func (l *Lab) handle(method, template string, h handler) {
 	l.router.add(&route{method: method, template: template, segments: splitPath(template), run: h})
 }
@@ -146,7 +145,7 @@ func (r *router) find(method, path string) (*route, map[string]string) {
 			continue
 		}
 		n = n.any
-		if n == nil || strings.ContainsAny(seg, " \t\r\n") { // PVE's placeholders match no blanks.
+		if n == nil || strings.ContainsAny(seg, " \t\r\n") { // PVE's placeholders do not match whitespace.
 			return nil, nil
 		}
 		if greedy[n.name] {
@@ -176,8 +175,7 @@ func placeholder(seg string) (string, bool) {
 	return "", false
 }
 
-// endpoints lists what the lab serves, as "METHOD /path" in the schema's
-// spelling.
+// endpoints lists the routes that the lab serves, as "METHOD /path" in the schema's notation.
 func endpoints() []string {
 	out := make([]string, 0, len(served().routes))
 	for _, r := range served().routes {
@@ -188,15 +186,15 @@ func endpoints() []string {
 	return out
 }
 
-// served are the routes of every lab.
+// served returns the routes, which are the same for every lab.
 var served = sync.OnceValue(func() *router {
 	l := &Lab{router: newRouter()}
 	l.routes()
 	return l.router
 })
 
-// Template is a call's path as the schema writes it ("/nodes/{node}/qemu"), or "?"
-// where the lab does not serve it.
+// Template returns the path template of a request as in PVE's API schema ("/nodes/{node}/qemu"), or
+// "?" if the lab does not serve it. The path is relative to /api2/json.
 func Template(method, path string) string {
 	if rt, _ := served().find(method, path); rt != nil {
 		return rt.template
