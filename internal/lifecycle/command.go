@@ -70,7 +70,7 @@ type UnfitError struct {
 }
 
 func (e *UnfitError) Error() string {
-	when := "in the current state"
+	when := "in this state"
 	if e.Never {
 		when = "for this guest"
 	}

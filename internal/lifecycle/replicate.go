@@ -118,14 +118,14 @@ func AwaitRemoval(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, i
 		for _, run := range runs {
 			before, seen := failures[run.ID]
 			if err == nil && seen && isOne(run) && int64(run.FailCount) > before {
-				return fmt.Errorf("Proxmox VE cannot remove the replication job %s and its replicas on %s yet, and retries every minute: %s", run.ID, run.Target, run.Error)
+				return fmt.Errorf("cannot remove the replication job %s and its replicas on %s yet (Proxmox VE retries every minute): %s", run.ID, run.Target, run.Error)
 			}
 			if !seen {
 				failures[run.ID] = int64(run.FailCount)
 			}
 		}
 		if err := c.Clock.Sleep(ctx, pause); err != nil {
-			return fmt.Errorf("Proxmox VE has not removed the replication jobs %v yet; it will at their next run: %w", ids, err)
+			return fmt.Errorf("the replication jobs %v still exist (Proxmox VE removes them at their next run): %w", ids, err)
 		}
 	}
 	return nil

@@ -1,6 +1,6 @@
-// Package privileges says what an API token needs for what the provider does, and finds
-// out what it lacks. [Capabilities] is the one place that says so: documentation, plan
-// checks, proxmox_connection and the explanation of refusals read it.
+// Package privileges defines the privileges that an API token needs for each provider feature, and
+// determines which ones it lacks. [Capabilities] is the single source for the documentation, the
+// plan checks, proxmox_connection and the explanations of permission errors.
 package privileges
 
 import (
@@ -12,35 +12,33 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// Capability is something that the provider does, with all that it needs.
+// Capability is a provider feature and the privileges that it needs.
 type Capability struct {
-	// Name is what users write, for instance "vm.create".
+	// Name is what users write, such as "vm.create".
 	Name string
-	// Doc says what it is, as a sentence without its full stop.
+	// Doc describes it, as a sentence without the final period.
 	Doc   string
 	Needs []Need
 }
 
 // Need is one privilege on the objects of one path.
 type Need struct {
-	// Path is the path in PVE's access control, with the object in braces, for
-	// instance "/vms/{vmid}". See [Scope] for the objects.
+	// Path is the PVE ACL path, with the object in braces, such as "/vms/{vmid}". See [Scope] for
+	// the objects.
 	Path string
-	// Privilege is the name in PVE 9, Privilege8 the one in PVE 8 where that
-	// differs.
+	// Privilege is the name in PVE 9. Privilege8 is the name in PVE 8, if it differs.
 	Privilege, Privilege8 string
-	// Path8 is the path that PVE 8 asks for it on, "" where that is the same.
+	// Path8 is the path that PVE 8 checks, or "" if it is the same.
 	Path8 string
-	// Instead is a privilege that PVE takes as well; "" where there is none.
+	// Instead is an alternative privilege that PVE also accepts, or "".
 	Instead string
-	// Only names the attribute of the guest that asks for it; what always is
-	// needed has none.
+	// Only is the guest attribute that requires the privilege, or "" if it is always required.
 	Only string
-	// Why says what the privilege is for, in the infinitive.
+	// Why gives the privilege's purpose, as a verb phrase.
 	Why string
 }
 
-// In is the privilege's name in a version of PVE.
+// In returns the privilege's name in a PVE version.
 func (n Need) In(v proxmox.Version) string {
 	if n.Privilege8 != "" && v.Major < 9 {
 		return n.Privilege8
@@ -48,7 +46,7 @@ func (n Need) In(v proxmox.Version) string {
 	return n.Privilege
 }
 
-// For is the need as a version of PVE has it.
+// For returns the need with the privilege and path of a PVE version.
 func (n Need) For(v proxmox.Version) Need {
 	n.Privilege, n.Privilege8 = n.In(v), ""
 	if n.Path8 != "" && v.Major < 9 {
@@ -57,7 +55,7 @@ func (n Need) For(v proxmox.Version) Need {
 	return n
 }
 
-// In8 is what PVE 8 asks for instead, for a human; "" where that is the same.
+// In8 returns a Markdown note on what PVE 8 requires instead, or "" if it is the same.
 func (n Need) In8() string {
 	switch {
 	case n.Privilege8 == "":
@@ -68,21 +66,19 @@ func (n Need) In8() string {
 	return " (8: `" + n.Privilege8 + "` on `" + n.Path8 + "`)"
 }
 
-// Object is the word in the braces of the path, "" where there are none.
+// Object returns the word in the path's braces, or "" if there are none.
 func (n Need) Object() string {
 	_, rest, _ := strings.Cut(n.Path, "{")
 	object, _, _ := strings.Cut(rest, "}")
 	return object
 }
 
-// Capabilities lists what the provider does and needs, in the order of the
-// documentation. It is the one place that says so: documentation, plan checks,
-// proxmox_connection and the explanation of refusals read it.
+// Capabilities lists all capabilities, in documentation order.
 func Capabilities() []Capability { return all }
 
 var all = slices.Concat(capabilities, volumes, objects)
 
-// CapabilityNames lists the names.
+// CapabilityNames lists the names of all capabilities.
 func CapabilityNames() []string {
 	names := make([]string, len(all))
 	for i, c := range all {
@@ -91,7 +87,7 @@ func CapabilityNames() []string {
 	return names
 }
 
-// CapabilityOf finds a capability by its name.
+// CapabilityOf finds a capability by name.
 func CapabilityOf(name string) (Capability, bool) {
 	i := slices.IndexFunc(all, func(c Capability) bool { return c.Name == name })
 	if i < 0 {
@@ -100,11 +96,11 @@ func CapabilityOf(name string) (Capability, bool) {
 	return all[i], true
 }
 
-// namedPurposes is how many capabilities a purpose names.
+// namedPurposes is the maximum number of capabilities listed for a purpose.
 const namedPurposes = 3
 
-// Purposes says what a privilege on a path is for, with the first capabilities of
-// each purpose: "clone the template (vm.create)". The path is one of PVE's refusals.
+// Purposes returns what a privilege on a path is for, with the first few capabilities of each
+// purpose: "clone the template (vm.create)". path comes from a PVE permission error.
 func Purposes(path, privilege string) []string {
 	var found []string
 	names := map[string][]string{}
@@ -130,16 +126,16 @@ func Purposes(path, privilege string) []string {
 	return found
 }
 
-// matches reports whether a path is one of a pattern's, or lies below it: PVE
-// asks for a VLAN of a bridge, and for a pool in a pool. Rights on a guest may
-// be asked for on its pool, and a VNet is a bridge of another zone.
+// matches reports whether a path matches a pattern or lies below it: PVE checks a VLAN below its
+// bridge, and a nested pool below its parent. A privilege on a guest may also be checked on its
+// pool, and a VNet is a bridge in another zone.
 func matches(pattern, path string) bool {
 	if pattern == guestPath && strings.HasPrefix(path, "/pool/") || pattern == bridgePath && strings.HasPrefix(path, "/sdn/zones/") {
 		return true
 	}
 	before, _, open := strings.Cut(pattern, "{")
 	if !open {
-		// Who may make objects of a kind may change each of them.
+		// The privilege to create objects of a kind also covers each of them.
 		return pattern == path || pattern != rootPath && pattern != guestsPath && strings.HasPrefix(path, pattern+"/")
 	}
 	return strings.HasPrefix(path, before) && (before == "/" || len(path) > len(before))

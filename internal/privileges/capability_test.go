@@ -13,8 +13,8 @@ var (
 	pve9 = proxmox.Version{Major: 9, Minor: 2}
 )
 
-// TestCapabilityTable holds the table against PVE's spelling, and against its
-// own rules: what is needed is named once, and says why.
+// TestCapabilityTable checks the table against PVE's spelling, and that each need is listed once
+// and has a reason.
 func TestCapabilityTable(t *testing.T) {
 	t.Parallel()
 
@@ -73,7 +73,7 @@ func TestPurposes(t *testing.T) {
 	}
 }
 
-// TestPurposesAreFew holds that an explanation names no two dozen capabilities.
+// TestPurposesAreFew checks that an explanation lists only a few capabilities.
 func TestPurposesAreFew(t *testing.T) {
 	t.Parallel()
 
@@ -83,7 +83,7 @@ func TestPurposesAreFew(t *testing.T) {
 	}
 }
 
-// TestPermissionsCheck tells proven from inferred from missing, per object.
+// TestPermissionsCheck checks that proven, inferred and missing are distinguished per object.
 func TestPermissionsCheck(t *testing.T) {
 	t.Parallel()
 

@@ -10,54 +10,53 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// Proof tells how surely a privilege is held. Greater is better.
+// Proof is how certain it is that a privilege is held. Greater is better.
 type Proof int
 
 const (
-	// Missing says that the privilege is not held on the object, or on no object at all.
+	// Missing means that the privilege is not held on the object, or on any object.
 	Missing Proof = iota
-	// Inferred says that it is held on some objects; whether on those that are
-	// meant nobody can say yet.
+	// Inferred means that it is held on some objects, but the relevant objects are not known yet.
 	Inferred
-	// Proven says that it is held on the object, or on all of its kind.
+	// Proven means that it is held on the object, or on all objects of its kind.
 	Proven
 )
 
 func (p Proof) String() string { return [...]string{"missing", "inferred", "proven"}[p] }
 
-// Scope names the objects that needs are about: the keys are the words in the
-// braces of [Need.Path].
+// Scope lists the objects that needs apply to. The keys are the words in the braces of [Need.Path].
 //
-//	vmid      a guest; also one that is yet to be made in the pool
+//	vmid      a guest, including one that will be created in the pool
 //	template  a template
 //	source    a guest whose disk is copied
 //	pool      a pool, "a/b" if nested
-//	bridge    a bridge, node a node
-//	storage   a storage for whatever content
+//	bridge    a bridge
+//	node      a node
+//	storage   a storage for any content
 //	images, rootdir, vztmpl, iso, import
 //	          a storage for that content
 //	usb, pci, dir
 //	          a resource mapping of that kind
 //
-// An object that is not named stands for any of its kind.
+// A missing key stands for any object of its kind.
 type Scope map[string][]string
 
-// Lack is a privilege that is not held, or not surely.
+// Lack is a privilege that is missing, or not proven to be held.
 type Lack struct {
 	Need Need
-	// Capability is the one that was checked, "" where needs alone were.
+	// Capability is the capability that was checked, or "" if only needs were checked.
 	Capability string
-	// Path is the object's path, or the pattern where no object is named.
+	// Path is the object's path, or the pattern if the scope has no such object.
 	Path string
-	// Privilege is the name in the version of PVE that was asked.
+	// Privilege is the name in the PVE version that was checked.
 	Privilege string
 	Proof     Proof
 }
 
 func (l Lack) String() string { return fmt.Sprintf("%s on %s", l.Privilege, l.Path) }
 
-// Check tells how surely a capability is had for the objects of a scope, and
-// what lacks. p is what [proxmox.AccessService.Permissions] reads for all paths.
+// Check returns how certain it is that a token has a capability on the objects of a scope, and what
+// it lacks. p is the result of [proxmox.AccessService.Permissions] for all paths.
 func Check(p proxmox.Permissions, c Capability, scope Scope, v proxmox.Version) (Proof, []Lack) {
 	proof, lacks := CheckNeeds(p, c.Needs, scope, v)
 	for i := range lacks {
@@ -66,7 +65,7 @@ func Check(p proxmox.Permissions, c Capability, scope Scope, v proxmox.Version) 
 	return proof, lacks
 }
 
-// CheckNeeds is [Check] for some needs.
+// CheckNeeds is like [Check], for a list of needs.
 func CheckNeeds(p proxmox.Permissions, needs []Need, scope Scope, v proxmox.Version) (Proof, []Lack) {
 	proof := Proven
 	var lacks []Lack
@@ -86,8 +85,8 @@ func CheckNeeds(p proxmox.Permissions, needs []Need, scope Scope, v proxmox.Vers
 	return proof, lacks
 }
 
-// Paths are the paths of a need for the objects of a scope, the pattern itself
-// where it names none.
+// Paths returns a need's paths for the objects of a scope, or the pattern itself if the scope has
+// none.
 func (n Need) Paths(scope Scope) []string {
 	object := n.Object()
 	if len(scope[object]) == 0 {
@@ -100,8 +99,8 @@ func (n Need) Paths(scope Scope) []string {
 	return paths
 }
 
-// proofOf looks at one object, or at all of a kind that nobody has named yet. A
-// guest has what its pool has, as has one that is to be made there.
+// proofOf checks one object, or all objects of a kind if path is still a pattern. A guest inherits
+// the privileges on its pool, even before it is created there.
 func proofOf(p proxmox.Permissions, need Need, path, privilege string, scope Scope) Proof {
 	isGuest := need.Path == guestPath
 	if isGuest && onPools(p, privilege, scope) {
@@ -123,8 +122,8 @@ func proofOf(p proxmox.Permissions, need Need, path, privilege string, scope Sco
 	}
 }
 
-// onPools reports whether a privilege is held on all pools of the scope, and so
-// on their members.
+// onPools reports whether a privilege is held on all pools of the scope, and therefore on their
+// members.
 func onPools(p proxmox.Permissions, privilege string, scope Scope) bool {
 	for _, pool := range scope["pool"] {
 		if !p.Holds("/pool/"+pool, privilege) {
@@ -134,8 +133,8 @@ func onPools(p proxmox.Permissions, privilege string, scope Scope) bool {
 	return len(scope["pool"]) > 0
 }
 
-// LackError is a refusal of PVE that names no privilege ("Permission check
-// failed"), with those that the token was found to lack.
+// LackError wraps a PVE permission error that names no privilege ("Permission check failed"), and
+// adds those that the token was found to lack.
 type LackError struct {
 	Lacks []Lack
 	Err   error
@@ -147,8 +146,8 @@ func (e *LackError) Error() string {
 
 func (e *LackError) Unwrap() error { return e.Err }
 
-// Refused names the path and the privileges that a refusal asked for, or was found to be
-// for. Of several privileges one suffices.
+// Refused returns the path and privileges that a permission error names, or was traced to. Any one
+// of the privileges is sufficient.
 func Refused(err error) (path string, privileges []string, ok bool) {
 	var lack *LackError
 	if errors.As(err, &lack) {
@@ -157,8 +156,8 @@ func Refused(err error) (path string, privileges []string, ok bool) {
 	return apierrors.PermissionOf(err)
 }
 
-// NameLack finds out which privilege of a capability a refusal was for, where
-// PVE does not say. Any other error is returned as it is.
+// NameLack determines which privilege of a capability caused a permission error that names none.
+// Any other error is returned unchanged.
 func NameLack(ctx context.Context, c *proxmox.Client, err error, capability string, scope Scope) error {
 	if _, _, named := apierrors.PermissionOf(err); named || !apierrors.IsPermission(err) {
 		return err

@@ -8,8 +8,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// TestRefused names what PVE asked for, or what the token was found to lack where PVE does
-// not say. Either way the error stays a refusal.
+// TestRefused checks that the privilege comes from PVE's error or, if that names none, from what
+// the token was found to lack. Either way, the error remains a permission error.
 func TestRefused(t *testing.T) {
 	t.Parallel()
 	named := &apierrors.Error{Status: http.StatusForbidden, Message: "Permission check failed (/vms/9001, VM.Audit)"}

@@ -15,10 +15,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// Exercises of backups and snapshots.
+// Exercises for backups and snapshots.
 
-// backedUp has the administrator make a guest of nobody's, for a subject to restore, and
-// back it up.
+// backedUp has the administrator create and back up an unmanaged guest, for a subject to restore.
 func (s *subject) backedUp(t *testing.T, capability string) int {
 	t.Helper()
 

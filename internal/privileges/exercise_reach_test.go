@@ -12,7 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Exercises of what reaches guests in the fence scope, and of firewalls.
+// Exercises for guests in the fence scope, and for firewalls.
 
 func (s *subject) probe(ctx context.Context) (*proxmox.ProbeTarget, error) {
 	return s.Gate.Probe(ctx, s.bench.talking)
@@ -36,7 +36,7 @@ func exerciseService(ctx context.Context, s *subject) error {
 	return err
 }
 
-// fenced is a fence of a VM of others.
+// fenced returns a fence request for an unmanaged VM.
 func (s *subject) fenced(action fencing.Action) fencing.Request {
 	return fencing.Request{Action: action, Node: "pve1", VMID: s.vmid, Foreign: true, NICs: []string{"net0"}}
 }
@@ -59,7 +59,7 @@ func exerciseStop(ctx context.Context, s *subject) error {
 	return err
 }
 
-// settles waits until the HA manager has a guest in a state.
+// settles waits until a guest reaches an HA state.
 func (b *bench) settles(ctx context.Context, sid, state string) error {
 	for {
 		var status proxmox.HAStatus
@@ -75,7 +75,7 @@ func (b *bench) settles(ctx context.Context, sid, state string) error {
 	}
 }
 
-// exerciseHA has HA manage a VM, and forget it.
+// exerciseHA adds a VM to HA and removes it.
 func exerciseHA(ctx context.Context, s *subject) error {
 	guest, err := s.made(ctx, nil)
 	if err != nil {
@@ -90,7 +90,7 @@ func exerciseHA(ctx context.Context, s *subject) error {
 	return lifecycle.ReleaseHA(ctx, s.Client, guest)
 }
 
-// exerciseReplicate has a VM's disk copied to another node, and ends that.
+// exerciseReplicate replicates a VM's disk to another node, and removes the job.
 func exerciseReplicate(ctx context.Context, s *subject) error {
 	guest, err := s.made(ctx, byhand.Params{"scsi0": "local-zfs:1"})
 	if err != nil {
@@ -135,7 +135,7 @@ func exerciseLinkUp(ctx context.Context, s *subject) error {
 	return err
 }
 
-// exerciseFenceNode fences pve2, on which a VM runs.
+// exerciseFenceNode fences pve2, which has a running VM.
 func exerciseFenceNode(action fencing.Action) func(context.Context, *subject) error {
 	return func(ctx context.Context, s *subject) error {
 		if err := s.bench.admin.CreateVM(ctx, "pve2", s.vmid, byhand.Params{"name": "running"}); err != nil {
@@ -160,7 +160,7 @@ func exerciseGuestFirewall(ctx context.Context, s *subject) error {
 	return exerciseFirewall(ctx, s, proxmox.FirewallScope{Kind: proxmox.FirewallVM, Node: "pve1", VMID: guest.VMID})
 }
 
-// permitFirewall asks the gate for one change.
+// permitFirewall gets the gate's permission for one change.
 func (s *subject) permitFirewall(ctx context.Context, scope proxmox.FirewallScope) (proxmox.FirewallPermission, error) {
 	if !scope.OfGuest() {
 		return s.Gate.SharedFirewall(scope, true)
@@ -172,8 +172,7 @@ func (s *subject) permitFirewall(ctx context.Context, scope proxmox.FirewallScop
 	return s.Gate.Own(ctx, guest)
 }
 
-// exerciseFirewall sets rules and options and reads them; beyond a node's also
-// IP sets and aliases.
+// exerciseFirewall sets and reads rules and options and, except on a node, IP sets and aliases.
 func exerciseFirewall(ctx context.Context, s *subject, scope proxmox.FirewallScope) error {
 	fw := s.Firewall
 	changes := []func(proxmox.FirewallPermission) error{
@@ -217,7 +216,7 @@ func exerciseFirewall(ctx context.Context, s *subject, scope proxmox.FirewallSco
 	return err
 }
 
-// exerciseClusterFirewall has security groups, too.
+// exerciseClusterFirewall also covers security groups.
 func exerciseClusterFirewall(ctx context.Context, s *subject) error {
 	group := proxmox.FirewallScope{Kind: proxmox.FirewallGroup, Group: "web"}
 	permission, err := s.permitFirewall(ctx, group)

@@ -21,8 +21,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// exercises do what each capability is for, with the calls by which the
-// provider does it.
+// exercises perform each capability with the same calls as the provider.
 var exercises = map[string]func(context.Context, *subject) error{
 	"cluster.identity": func(ctx context.Context, s *subject) error {
 		_, err := s.Cluster.Identity(ctx)
@@ -97,7 +96,7 @@ var exercises = map[string]func(context.Context, *subject) error{
 	},
 }
 
-// exerciseClone is the life of a proxmox_vm that is a clone.
+// exerciseClone creates, changes and destroys a proxmox_vm that is a clone.
 func exerciseClone(ctx context.Context, s *subject) error {
 	if _, err := s.VMs.Config(ctx, "pve1", benchTemplate); err != nil {
 		return err
@@ -111,7 +110,7 @@ func exerciseClone(ctx context.Context, s *subject) error {
 	return s.live(ctx, created)
 }
 
-// exerciseVM is the life of one that is none.
+// exerciseVM does the same for a proxmox_vm without a template.
 func exerciseVM(ctx context.Context, s *subject) error {
 	created, err := lifecycle.CreateVM(ctx, s.Client, lifecycle.VMSpec{
 		Node: "pve1", Name: "web", UID: codec.NewUID(), VMID: s.vmid, Settings: map[string]string{"scsi0": "shared-nfs:2", "scsihw": "virtio-scsi-single"},
@@ -122,7 +121,7 @@ func exerciseVM(ctx context.Context, s *subject) error {
 	return s.live(ctx, created)
 }
 
-// live does to a new VM what is done to one until it is destroyed.
+// live changes a new VM in the usual ways and destroys it.
 func (s *subject) live(ctx context.Context, created lifecycle.Created) error {
 	guest := created.Guest
 	if _, err := lifecycle.Grow(ctx, s.Client, guest, created.Own, "scsi0", 4<<30, nil); err != nil {
@@ -147,7 +146,7 @@ func (s *subject) live(ctx context.Context, created lifecycle.Created) error {
 	return err
 }
 
-// exerciseSettings changes a VM of ours.
+// exerciseSettings changes a managed VM.
 func exerciseSettings(settings map[string]string) func(context.Context, *subject) error {
 	return func(ctx context.Context, s *subject) error {
 		guest, err := s.made(ctx, nil)
@@ -198,7 +197,8 @@ func exerciseMigrate(ctx context.Context, s *subject) error {
 	return err
 }
 
-// exerciseRelocation brings a new VM from a storage of its template's node to one of its own.
+// exerciseRelocation moves a new VM from a storage on its template's node to one on its target
+// node.
 func exerciseRelocation(ctx context.Context, s *subject) error {
 	guest, err := s.made(ctx, byhand.Params{"scsi0": "local-lvm:1"})
 	if err != nil {
@@ -269,9 +269,8 @@ func exerciseJoinPool(ctx context.Context, s *subject) error {
 	return nil
 }
 
-// exerciseContainer is the life of a proxmox_container. Its rights come from the
-// pool: PVE forgets what was granted on a guest itself when the guest is
-// destroyed, which a reinstallation begins with.
+// exerciseContainer creates, reinstalls and destroys a proxmox_container. Its privileges come from
+// the pool, because a reinstall destroys the container, and PVE then drops the ACL entries on it.
 func exerciseContainer(privileged bool) func(context.Context, *subject) error {
 	return func(ctx context.Context, s *subject) error {
 		spec := lifecycle.ContainerSpec{
@@ -311,7 +310,7 @@ func exerciseContainer(privileged bool) func(context.Context, *subject) error {
 	}
 }
 
-// exerciseContainerClone reads a container of others, and clones it.
+// exerciseContainerClone reads an unmanaged container and clones it.
 func exerciseContainerClone(ctx context.Context, s *subject) error {
 	source := s.scope["template"][0]
 	vmid, err := strconv.Atoi(source)
@@ -327,7 +326,7 @@ func exerciseContainerClone(ctx context.Context, s *subject) error {
 	return err
 }
 
-// exerciseSeed uploads a seed, has a VM use it, takes it out and deletes it.
+// exerciseSeed uploads a seed, attaches it to a VM, ejects it and deletes it.
 func exerciseSeed(ctx context.Context, s *subject) error {
 	content := []byte("seed")
 	volume, err := s.Storage.Store(ctx, proxmox.Upload{
@@ -352,7 +351,7 @@ func exerciseSeed(ctx context.Context, s *subject) error {
 	return s.Storage.Delete(ctx, "pve1", volume.VolID)
 }
 
-// exerciseImage is the life of a proxmox_image.
+// exerciseImage creates and deletes a proxmox_image.
 func exerciseImage(from proxmox.Source) func(context.Context, *subject) error {
 	return func(ctx context.Context, s *subject) error {
 		file := proxmox.File{Node: "pve1", Storage: "shared-nfs", Content: "iso", Name: fmt.Sprintf("%d.iso", s.vmid)}

@@ -7,7 +7,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 )
 
-// exerciseVolume is the life of a proxmox_volume.
+// exerciseVolume performs the operations of a proxmox_volume.
 func exerciseVolume(ctx context.Context, s *subject) error {
 	v, _, err := lifecycle.CreateVolume(ctx, s.Client, lifecycle.VolumeSpec{Name: "data-" + strconv.Itoa(s.vmid), Node: "pve1", Storage: "shared-nfs", Size: 1 << 30})
 	if err != nil {

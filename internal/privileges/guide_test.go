@@ -16,7 +16,7 @@ const (
 	tableEnd   = "<!-- End of what is generated. -->\n"
 )
 
-// TestPrivilegesGuide holds the guide against the table in code.
+// TestPrivilegesGuide checks that the guide matches the table in the code.
 func TestPrivilegesGuide(t *testing.T) {
 	t.Parallel()
 

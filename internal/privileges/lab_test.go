@@ -22,9 +22,9 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestCapabilities holds each row of the table against the lab, of both
-// versions: with exactly the privileges that the table names a capability
-// works; without any one of them it does not, and that one is named.
+// TestCapabilities checks each row of the table against both lab versions. A capability must work
+// with exactly the listed privileges. Without any one of them it must fail, and that privilege must
+// be named.
 func TestCapabilities(t *testing.T) {
 	t.Parallel()
 
@@ -38,7 +38,7 @@ func TestCapabilities(t *testing.T) {
 		b.talk(t)
 		for _, capability := range privileges.Capabilities() {
 			if capability.IsObject() {
-				continue // Those are tried with their resources.
+				continue // These are tested with their resources.
 			}
 			t.Run(capability.Name, func(t *testing.T) {
 				t.Parallel()
@@ -54,7 +54,7 @@ type bench struct {
 
 	version proxmox.Version
 	admin   *byhand.Hand
-	// talking is a VM that runs, with an agent.
+	// talking is a running VM with a guest agent.
 	talking int
 	last    atomic.Int32
 }
@@ -80,7 +80,7 @@ func newBench(t *testing.T, version string) *bench {
 	return b
 }
 
-// talk makes the VM that answers through its agent.
+// talk creates the VM whose guest agent responds.
 func (b *bench) talk(t *testing.T) {
 	t.Helper()
 
@@ -125,7 +125,7 @@ func (b *bench) test(t *testing.T, capability privileges.Capability) {
 	}
 }
 
-// subject is a user with some privileges, and a VM of the administrator's.
+// subject is a user with limited privileges, and a VM created by the administrator.
 type subject struct {
 	*proxmox.Client
 
@@ -135,16 +135,16 @@ type subject struct {
 	scope privileges.Scope
 }
 
-// subject makes a user with a capability's privileges but one.
+// subject creates a user with a capability's privileges, except without.
 func (b *bench) subject(t *testing.T, capability privileges.Capability, without *privileges.Need) *subject {
 	t.Helper()
 
-	// Fencing a node stops what other subjects have there; the firewall's objects
-	// of a node and of the cluster would meet each other.
+	// Use a separate lab: fencing a node would stop other subjects' guests, and node and cluster
+	// firewall objects would collide.
 	if strings.HasPrefix(capability.Name, "node.") || strings.HasPrefix(capability.Name, "firewall.") {
 		b = newBench(t, b.version.Release)
 	}
-	// A container is reinstalled through a second one.
+	// Reserve two VMIDs, because reinstalling a container needs a second one.
 	vmid := int(b.last.Add(2))
 	s := &subject{bench: b, vmid: vmid, scope: privileges.Scope{
 		"vmid": {strconv.Itoa(vmid), strconv.Itoa(vmid + 1)}, "template": {strconv.Itoa(benchTemplate)}, "pool": {"terraform"}, "bridge": {"vmbr0"},
@@ -158,7 +158,7 @@ func (b *bench) subject(t *testing.T, capability privileges.Capability, without 
 		s.scope["node"] = []string{"pve2"}
 	}
 	if capability.Name == "container.clone" {
-		// One that is cloned is locked meanwhile, so that each has its own.
+		// A container is locked while it is cloned, so each subject gets its own.
 		source := 1000 + vmid%1000
 		pvetest.NoError(t, b.admin.Task(t.Context(), http.MethodPost, "/nodes/pve1/lxc", byhand.Params{
 			"vmid": source, "ostemplate": pvetest.OldTemplate, "rootfs": "local-lvm:1", "net0": "name=eth0,bridge=vmbr0",
@@ -210,7 +210,7 @@ func (s *subject) check(t *testing.T, capability privileges.Capability) (privile
 	return privileges.Check(held, capability, s.scope, s.bench.version)
 }
 
-// lacks wants the check to name just one privilege.
+// lacks checks that exactly one privilege is reported as missing.
 func (s *subject) lacks(t *testing.T, capability privileges.Capability, need privileges.Need) {
 	t.Helper()
 
@@ -230,12 +230,13 @@ func talks(capability string) bool {
 	return slices.Contains([]string{"vm.addresses", "vm.cloud-init-status", "probe.agent-ping", "probe.service", "vms.list", "vm.nics"}, capability)
 }
 
-// hidden is what a list without an entry means: PVE filters its lists.
+// hidden returns the error for an entry that is missing from a list, which PVE filters by
+// privilege.
 func hidden(what, privilege string) error {
 	return fmt.Errorf("%s is not listed, which takes %s", what, privilege)
 }
 
-// made has the administrator make a VM of ours.
+// made has the administrator create a managed VM.
 func (s *subject) made(ctx context.Context, extra byhand.Params) (proxmox.Guest, error) {
 	guest := proxmox.Guest{Kind: guestconfig.KindVM, Node: "pve1", VMID: s.vmid, UID: codec.NewUID()}
 	params := byhand.Params{"name": "made", "description": codec.Marker{UID: guest.UID, VMID: guest.VMID}.String()}

@@ -2,7 +2,7 @@ package privileges
 
 import "slices"
 
-// The paths of PVE's access control that the table speaks of.
+// The PVE ACL paths used in the table.
 const (
 	rootPath     = "/"
 	guestsPath   = "/vms"
@@ -39,12 +39,12 @@ var (
 	needNetwork    = Need{Path: guestPath, Privilege: "VM.Config.Network", Only: "network", Why: "set network devices"}
 	needBridge     = Need{Path: bridgePath, Privilege: "SDN.Use", Only: "network", Why: "attach a guest to the bridge"}
 	needCluster    = Need{Path: rootPath, Privilege: "Sys.Audit", Why: "list the cluster's members and identify the node that responds"}
-	needHA         = Need{Path: rootPath, Privilege: "Sys.Audit", Why: "see whether the HA manager would start the guest again"}
-	needAgent      = Need{Path: guestPath, Privilege: "VM.GuestAgent.Audit", Privilege8: "VM.Monitor", Instead: "VM.GuestAgent.Unrestricted", Why: "ask the guest's agent"}
+	needHA         = Need{Path: rootPath, Privilege: "Sys.Audit", Why: "check whether the HA manager would restart the guest"}
+	needAgent      = Need{Path: guestPath, Privilege: "VM.GuestAgent.Audit", Privilege8: "VM.Monitor", Instead: "VM.GuestAgent.Unrestricted", Why: "query the guest agent"}
 	needLinkBridge = Need{Path: bridgePath, Privilege: "SDN.Use", Why: "write a device that is attached to the bridge"}
 	needList       = Need{Path: guestPath, Privilege: "VM.Audit", Why: "see the guest in Proxmox VE's lists"}
 	NeedSight      = Need{Path: guestsPath, Privilege: "VM.Audit", Why: "see every guest of the node, so that none is overlooked"}
-	NeedShutdown   = Need{Path: nodePath, Privilege: "Sys.PowerMgmt", Why: "shut the node down"}
+	NeedShutdown   = Need{Path: nodePath, Privilege: "Sys.PowerMgmt", Why: "shut down the node"}
 	needHardware   = Need{Path: guestPath, Privilege: "VM.Config.HWType", Why: "set the hardware"}
 	needCDROM      = Need{Path: guestPath, Privilege: "VM.Config.CDROM", Why: "attach the image to the VM"}
 	needImage      = Need{Path: isoPath, Privilege: "Datastore.Audit", Instead: "Datastore.AllocateSpace", Why: "use the image"}
@@ -53,41 +53,41 @@ var (
 	needLink       = Need{Path: guestPath, Privilege: "VM.Config.Network", Why: "change the device's link"}
 )
 
-// needMapping is what a device of a resource mapping takes. The mappings are
-// the cluster's, and so is the right to use them.
+// needMapping returns the need for a device of a resource mapping. Mappings are cluster-wide, and
+// so is the privilege to use them.
 func needMapping(path string) Need {
-	return Need{Path: path, Privilege: "Mapping.Use", Why: "give the guest a device of the mapping"}
+	return Need{Path: path, Privilege: "Mapping.Use", Why: "attach a mapped device to the guest"}
 }
 
-// vmNeeds are what a VM takes, wherever it comes from.
+// vmNeeds are the needs of any VM, however it is created.
 var vmNeeds = []Need{
 	needAllocate, needAudit, needOptions, NeedPower, needCPU, needMemory, needDisks, needNetwork, needNewDisk, needBridge,
 }
 
-// restoreNeeds are what unpacking a backup takes.
+// restoreNeeds are the needs for restoring a backup.
 var restoreNeeds = []Need{
-	{Path: sourcePath, Privilege: "VM.Backup", Why: "read the backup of the guest that had this id"},
+	{Path: sourcePath, Privilege: "VM.Backup", Why: "read the backup of the guest that had this VMID"},
 	{Path: backupPath, Privilege: "Datastore.AllocateSpace", Why: "read backups on the storage"},
 	needAllocate, needAudit, needOptions,
 }
 
-// backupNeeds are what a backup takes.
+// backupNeeds are the needs for creating a backup.
 var backupNeeds = []Need{
-	{Path: guestPath, Privilege: "VM.Backup", Why: "back the guest up"},
+	{Path: guestPath, Privilege: "VM.Backup", Why: "back up the guest"},
 	{Path: backupPath, Privilege: "Datastore.AllocateSpace", Why: "store backups on the storage"},
 	needAudit,
 }
 
-// imageNeeds are what files on a storage take.
+// imageNeeds are the needs for managing files on a storage.
 var imageNeeds = []Need{
 	{Path: storagePath, Privilege: "Datastore.AllocateTemplate", Why: "upload and download images and templates to the storage"},
-	{Path: storagePath, Privilege: "Datastore.Audit", Instead: "Datastore.AllocateSpace", Why: "see the files of the storage"},
+	{Path: storagePath, Privilege: "Datastore.Audit", Instead: "Datastore.AllocateSpace", Why: "list the files on the storage"},
 	{Path: storagePath, Privilege: "Datastore.Allocate", Why: "delete images and templates"},
 }
 
-// containerNeeds are what a container takes.
+// containerNeeds are the needs of any container.
 var containerNeeds = []Need{
-	{Path: vztmplPath, Privilege: "Datastore.Audit", Instead: "Datastore.AllocateSpace", Only: "template", Why: "unpack a container template from the storage"},
+	{Path: vztmplPath, Privilege: "Datastore.Audit", Instead: "Datastore.AllocateSpace", Only: "template", Why: "extract a container template from the storage"},
 	needAllocate, needAudit, needOptions, NeedPower, needCPU, needMemory,
 	{Path: guestPath, Privilege: "VM.Config.Disk", Why: "create the root volume and mount points"},
 	{Path: guestPath, Privilege: "VM.Config.Network", Why: "set a container's host name, network devices and resolver"},
@@ -144,7 +144,7 @@ var capabilities = []Capability{
 	},
 	{
 		Name: "vm.seed", Doc: "Put a VM's own `seed` into its drive",
-		Needs: []Need{needCDROM, {Path: guestPath, Privilege: "VM.Config.Cloudinit", Only: "seed", Why: "put the seed in the place of the template's cloud-init drive"}, needImage, needAudit},
+		Needs: []Need{needCDROM, {Path: guestPath, Privilege: "VM.Config.Cloudinit", Only: "seed", Why: "replace the template's cloud-init drive with the seed"}, needImage, needAudit},
 	},
 	{
 		Name: "vm.hardware", Doc: "Set a VM's hardware: machine, display, controllers, serial ports, random numbers",
@@ -170,19 +170,19 @@ var capabilities = []Capability{
 		Needs: []Need{needHardware, {Path: rngPath, Privilege: "Mapping.Use", Why: "use the node's source of random numbers"}, needAudit},
 	},
 	{
-		Name: "vm.startup-order", Doc: "Set when a VM starts among the others of its node",
+		Name: "vm.startup-order", Doc: "Set a VM's startup order on its node",
 		Needs: []Need{
-			{Path: guestPath, Privilege: "VM.Config.Options", Why: "set the order"},
+			{Path: guestPath, Privilege: "VM.Config.Options", Why: "set the startup order"},
 			{Path: rootPath, Privilege: "Sys.Modify", Why: "change how the node starts its guests"},
 			needAudit,
 		},
 	},
 	{
-		Name: "vm.migrate", Doc: "Migrate a VM to another node, where `node` changes",
+		Name: "vm.migrate", Doc: "Migrate a VM to another node when `node` changes",
 		Needs: []Need{{Path: guestPath, Privilege: "VM.Migrate", Why: "migrate the guest to another node"}, needAudit},
 	},
 	{
-		Name: "vm.create-elsewhere", Doc: "Create a VM on another node than its template, where not all of their storages are shared",
+		Name: "vm.create-elsewhere", Doc: "Create a VM on a different node than its template, when not all of their storages are shared",
 		Needs: []Need{
 			{Path: guestPath, Privilege: "VM.Migrate", Why: "migrate the guest to another node"},
 			{Path: guestPath, Privilege: "VM.Config.Disk", Why: "choose the storage that its disks are copied to"},
@@ -204,12 +204,12 @@ var capabilities = []Capability{
 	{
 		Name: "id-ledger", Doc: "Reserve VMIDs in the pool of `defaults.pool`, so that none is reused",
 		Needs: []Need{
-			{Path: poolPath, Privilege: "Pool.Allocate", Why: "reserve ids as pools within the pool"},
-			{Path: poolPath, Privilege: "Pool.Audit", Why: "see the ids that are reserved"},
+			{Path: poolPath, Privilege: "Pool.Allocate", Why: "reserve VMIDs as nested pools"},
+			{Path: poolPath, Privilege: "Pool.Audit", Why: "see the reserved VMIDs"},
 		},
 	},
 	{
-		Name: "pool.join", Doc: "Move a guest to another pool, where `pool` changes",
+		Name: "pool.join", Doc: "Move a guest to another pool when `pool` changes",
 		Needs: []Need{
 			{Path: poolPath, Privilege: "Pool.Allocate", Why: "move a guest out of its pool and into another"},
 			{Path: poolPath, Privilege: "Pool.Audit", Why: "see which pool a guest is in"},
@@ -221,10 +221,10 @@ var capabilities = []Capability{
 		Needs: containerNeeds,
 	},
 	{
-		Name: "container.clone", Doc: "Create a container that is a clone of another one",
+		Name: "container.clone", Doc: "Clone a container",
 		Needs: []Need{
 			{Path: templatePath, Privilege: "VM.Clone", Why: "clone the guest"},
-			{Path: templatePath, Privilege: "VM.Audit", Why: "read the guest that is cloned"},
+			{Path: templatePath, Privilege: "VM.Audit", Why: "read the guest to clone"},
 			needAllocate, needAudit,
 			{Path: rootdirPath, Privilege: "Datastore.AllocateSpace", Why: "create volumes on the storage"},
 			needBridge,
@@ -237,11 +237,11 @@ var capabilities = []Capability{
 			Need{Path: rootdirPath, Privilege: "Datastore.AllocateSpace", Why: "create volumes on the storage"}, needBridge),
 	},
 	{
-		Name: "container.privileged", Doc: "Create containers that are not unprivileged",
+		Name: "container.privileged", Doc: "Create privileged containers",
 		Needs: append(slices.Clone(containerNeeds), needPrivileged),
 	},
 	{
-		Name: "container.migrate", Doc: "Migrate a container to another node, where `node` changes",
+		Name: "container.migrate", Doc: "Migrate a container to another node when `node` changes",
 		Needs: []Need{{Path: guestPath, Privilege: "VM.Migrate", Why: "migrate the guest to another node"}, needAudit},
 	},
 	{
@@ -348,7 +348,7 @@ var capabilities = []Capability{
 		},
 	},
 	{
-		Name: "replication.lag", Doc: "Read how far a guest's replica lags behind",
+		Name: "replication.lag", Doc: "Read a guest's replication lag",
 		Needs: []Need{{Path: guestPath, Privilege: "VM.Audit", Why: "read the guest's replication jobs"}},
 	},
 	{
@@ -356,11 +356,11 @@ var capabilities = []Capability{
 		Needs: []Need{{Path: guestPath, Privilege: "VM.Audit", Why: "read the guest's replication jobs"}},
 	},
 	{
-		Name: "probe.agent-ping", Doc: "Ask whether a VM's agent answers",
+		Name: "probe.agent-ping", Doc: "Check whether a VM's agent responds",
 		Needs: []Need{needAgent, needAudit},
 	},
 	{
-		Name: "probe.service", Doc: "Ask a VM's agent for the state of a service",
+		Name: "probe.service", Doc: "Query the state of a service through a VM's agent",
 		Needs: []Need{{
 			Path: guestPath, Privilege: "VM.GuestAgent.Unrestricted", Privilege8: "VM.Monitor", Why: "run a command in the guest through its agent",
 		}, needAudit},
@@ -371,7 +371,7 @@ var capabilities = []Capability{
 	},
 	{
 		Name: "storage.status", Doc: "Read a storage's capacity and contents: `proxmox_storage`",
-		Needs: []Need{{Path: storagePath, Privilege: "Datastore.Audit", Why: "see the storage and what is on it"}},
+		Needs: []Need{{Path: storagePath, Privilege: "Datastore.Audit", Why: "see the storage and its contents"}},
 	},
 	{
 		Name: "vms.list", Doc: "List guests",

@@ -2,8 +2,8 @@ package privileges
 
 import "slices"
 
-// objects are cluster and node objects, by the names of their resources. What each takes
-// is tried by the tests of those.
+// objects are the capabilities of cluster and node objects, named after their resources. The tests
+// of those resources verify the needs.
 var objects = []Capability{
 	{
 		Name: "acl", Doc: "Grant and revoke roles on paths: `proxmox_acl`",
@@ -18,9 +18,9 @@ var objects = []Capability{
 		Needs: []Need{{Path: rootPath, Privilege: "Sys.Modify", Why: "see and change ACME plugins"}},
 	},
 	{
-		Name: "apt_repository", Doc: "Switch a node's package repositories on and off: `proxmox_apt_repository`",
+		Name: "apt_repository", Doc: "Enable and disable a node's package repositories: `proxmox_apt_repository`",
 		Needs: []Need{
-			{Path: nodePath, Privilege: "Sys.Modify", Why: "switch the node's package repositories"},
+			{Path: nodePath, Privilege: "Sys.Modify", Why: "enable and disable the node's package repositories"},
 			{Path: nodePath, Privilege: "Sys.Audit", Why: "see the node's package repositories"},
 		},
 	},
@@ -43,18 +43,18 @@ var objects = []Capability{
 		},
 	},
 	{
-		Name: "cluster_options", Doc: "Change options of the cluster: `proxmox_cluster_options`",
+		Name: "cluster_options", Doc: "Change cluster options: `proxmox_cluster_options`",
 		Needs: []Need{
-			{Path: rootPath, Privilege: "Sys.Modify", Why: "change the options of the cluster"},
-			{Path: rootPath, Privilege: "Sys.Audit", Why: "see the options of the cluster"},
+			{Path: rootPath, Privilege: "Sys.Modify", Why: "change cluster options"},
+			{Path: rootPath, Privilege: "Sys.Audit", Why: "see cluster options"},
 		},
 	},
 	{
-		Name: "directory_mapping", Doc: "Create, change and delete mappings of directories: `proxmox_directory_mapping`",
+		Name: "directory_mapping", Doc: "Create, change and delete directory mappings: `proxmox_directory_mapping`",
 		Needs: []Need{{Path: "/mapping/dir", Privilege: "Mapping.Modify", Why: "create, change and delete the mapping"}},
 	},
 	{
-		Name: "group", Doc: "Create, change and delete groups of users: `proxmox_group`",
+		Name: "group", Doc: "Create, change and delete user groups: `proxmox_group`",
 		Needs: []Need{{Path: "/access/groups", Privilege: "Group.Allocate", Why: "create, change and delete groups"}},
 	},
 	{
@@ -87,15 +87,15 @@ var objects = []Capability{
 		},
 	},
 	{
-		Name: "notification_matcher", Doc: "Create, change and delete matchers of notifications: `proxmox_notification_matcher`",
+		Name: "notification_matcher", Doc: "Create, change and delete notification matchers: `proxmox_notification_matcher`",
 		Needs: []Need{{Path: "/mapping/notifications", Privilege: "Mapping.Modify", Why: "change notification settings"}},
 	},
 	{
-		Name: "notification_target", Doc: "Create, change and delete targets of notifications: `proxmox_notification_target`",
+		Name: "notification_target", Doc: "Create, change and delete notification targets: `proxmox_notification_target`",
 		Needs: []Need{{Path: "/mapping/notifications", Privilege: "Mapping.Modify", Why: "change notification settings"}, {Path: rootPath, Privilege: "Sys.AccessNetwork", Instead: "Sys.Modify", Why: "send notifications"}},
 	},
 	{
-		Name: "pci_mapping", Doc: "Create, change and delete mappings of PCI devices: `proxmox_pci_mapping`",
+		Name: "pci_mapping", Doc: "Create, change and delete PCI device mappings: `proxmox_pci_mapping`",
 		Needs: []Need{{Path: "/mapping/pci", Privilege: "Mapping.Modify", Why: "create, change and delete the mapping"}},
 	},
 	{
@@ -107,7 +107,7 @@ var objects = []Capability{
 		Needs: []Need{{Path: "/access/realm", Privilege: "Realm.Allocate", Why: "create, change and delete realms"}},
 	},
 	{
-		Name: "replication_job", Doc: "Create, change and remove replication jobs of other guests: `proxmox_replication_job`",
+		Name: "replication_job", Doc: "Create, change and remove replication jobs of unmanaged guests: `proxmox_replication_job`",
 		Needs: []Need{
 			needReplicate, {Path: guestPath, Privilege: "VM.Audit", Why: "read the guest, its jobs and its ownership marker"},
 		},
@@ -117,8 +117,8 @@ var objects = []Capability{
 		Needs: []Need{{Path: "/access", Privilege: "Sys.Modify", Why: "create, change and delete roles"}},
 	},
 	{
-		Name: "sdn_apply", Doc: "Apply the networks of the cluster: `proxmox_sdn_apply`",
-		Needs: []Need{{Path: "/sdn", Privilege: "SDN.Allocate", Why: "apply changes of networks"}},
+		Name: "sdn_apply", Doc: "Apply pending SDN changes: `proxmox_sdn_apply`",
+		Needs: []Need{{Path: "/sdn", Privilege: "SDN.Allocate", Why: "apply SDN changes"}},
 	},
 	{
 		Name: "sdn_controller", Doc: "Create, change and delete SDN controllers: `proxmox_sdn_controller`",
@@ -126,11 +126,11 @@ var objects = []Capability{
 	},
 	{
 		Name: "sdn_subnet", Doc: "Create, change and delete SDN subnets: `proxmox_sdn_subnet`",
-		Needs: []Need{{Path: "/sdn/zones", Privilege: "SDN.Allocate", Why: "create, change and delete subnets of networks"}},
+		Needs: []Need{{Path: "/sdn/zones", Privilege: "SDN.Allocate", Why: "create, change and delete subnets"}},
 	},
 	{
 		Name: "sdn_vnet", Doc: "Create, change and delete VNets: `proxmox_sdn_vnet`",
-		Needs: []Need{{Path: "/sdn/zones", Privilege: "SDN.Allocate", Why: "create, change and delete networks of zones"}},
+		Needs: []Need{{Path: "/sdn/zones", Privilege: "SDN.Allocate", Why: "create, change and delete VNets"}},
 	},
 	{
 		Name: "sdn_zone", Doc: "Create, change and delete SDN zones: `proxmox_sdn_zone`",
@@ -141,7 +141,7 @@ var objects = []Capability{
 		Needs: []Need{{Path: "/storage", Privilege: "Datastore.Allocate", Why: "create, change and delete storages"}},
 	},
 	{
-		Name: "usb_mapping", Doc: "Create, change and delete mappings of USB devices: `proxmox_usb_mapping`",
+		Name: "usb_mapping", Doc: "Create, change and delete USB device mappings: `proxmox_usb_mapping`",
 		Needs: []Need{{Path: "/mapping/usb", Privilege: "Mapping.Modify", Why: "create, change and delete the mapping"}},
 	},
 	{
@@ -162,8 +162,8 @@ var (
 	needHASight  = Need{Path: rootPath, Privilege: "Sys.Audit", Why: "see where the HA manager runs guests"}
 )
 
-// IsObject reports whether the capability is that of a resource of the name, which stands
-// around guests.
+// IsObject reports whether the capability belongs to the cluster or node object resource of the
+// same name.
 func (c Capability) IsObject() bool {
 	return slices.ContainsFunc(objects, func(o Capability) bool { return o.Name == c.Name })
 }

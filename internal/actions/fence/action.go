@@ -1,5 +1,5 @@
-// Package fence is the action proxmox_fence: a fence that is performed and proven
-// once, and kept in no state.
+// Package fence implements the proxmox_fence action, which performs and verifies a fence once and
+// keeps no state.
 package fence
 
 import (
@@ -75,7 +75,7 @@ func (a *fenceAction) Schema(_ context.Context, _ action.SchemaRequest, resp *ac
 	}
 }
 
-// ValidateConfig refuses attributes that do not fit.
+// ValidateConfig rejects attributes that do not apply to the action.
 func (a *fenceAction) ValidateConfig(ctx context.Context, req action.ValidateConfigRequest, resp *action.ValidateConfigResponse) {
 	config := tfbase.Get[fenceconfig.Request](ctx, req.Config, &resp.Diagnostics)
 	if !resp.Diagnostics.HasError() {
@@ -83,7 +83,7 @@ func (a *fenceAction) ValidateConfig(ctx context.Context, req action.ValidateCon
 	}
 }
 
-// ModifyPlan refuses what the fence scope or the token does not allow.
+// ModifyPlan rejects a fence that the fence scope or the token does not allow.
 func (a *fenceAction) ModifyPlan(ctx context.Context, req action.ModifyPlanRequest, resp *action.ModifyPlanResponse) {
 	config := tfbase.Get[fenceconfig.Request](ctx, req.Config, &resp.Diagnostics)
 	if a.Ready() && !resp.Diagnostics.HasError() {
@@ -94,7 +94,7 @@ func (a *fenceAction) ModifyPlan(ctx context.Context, req action.ModifyPlanReque
 	}
 }
 
-// Invoke performs the fence, telling each step.
+// Invoke performs the fence and reports each step.
 func (a *fenceAction) Invoke(ctx context.Context, req action.InvokeRequest, resp *action.InvokeResponse) {
 	config, client := tfbase.Begin[fenceconfig.Request](ctx, a.Data, req.Config, &resp.Diagnostics)
 	if client == nil {
@@ -110,8 +110,8 @@ func (a *fenceAction) Invoke(ctx context.Context, req action.InvokeRequest, resp
 		explain.AddError(&resp.Diagnostics, fenceconfig.Doing(f), err)
 		return
 	}
-	f.Progress("proven: " + string(proof.State))
+	f.Progress("fence state: " + string(proof.State))
 	if proof.State != fencing.Fenced {
-		resp.Diagnostics.AddWarning("The fence is "+string(proof.State), strings.Join(proof.Reasons, "\n"))
+		resp.Diagnostics.AddWarning("The fence state is "+string(proof.State), strings.Join(proof.Reasons, "\n"))
 	}
 }

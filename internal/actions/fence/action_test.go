@@ -14,8 +14,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// newLab has two running VMs on pve2: 101, in the fence scope, and 102, which
-// starts with its node.
+// newLab returns a lab with two running VMs on pve2: 101, which is in the fence scope, and 102,
+// which has onboot enabled.
 func newLab(t *testing.T, version string) *protocol.Lab {
 	t.Helper()
 
@@ -108,7 +108,8 @@ func has(t *testing.T, progress []string, wanted ...string) {
 	}
 }
 
-// TestFenceActionTellsHA holds that what HA wants started is told, and stopped.
+// TestFenceActionTellsHA checks that a guest whose requested HA state is started is reported and
+// stopped.
 func TestFenceActionTellsHA(t *testing.T) {
 	t.Parallel()
 
@@ -123,8 +124,8 @@ func TestFenceActionTellsHA(t *testing.T) {
 	})
 }
 
-// TestFenceActionInterrupted presses Ctrl-C while a guest of two is still stopping:
-// what is stopped by then is told.
+// TestFenceActionInterrupted presses Ctrl-C while one of two guests is still stopping. The error
+// must list what is already stopped.
 func TestFenceActionInterrupted(t *testing.T) {
 	t.Parallel()
 
@@ -137,7 +138,7 @@ func TestFenceActionInterrupted(t *testing.T) {
 	})
 }
 
-// TestFenceActionFails has a stop fail, and one run out of time.
+// TestFenceActionFails has one stop fail and another time out.
 func TestFenceActionFails(t *testing.T) {
 	t.Parallel()
 
@@ -164,8 +165,8 @@ func TestFenceActionFails(t *testing.T) {
 	})
 }
 
-// TestFenceActionRights holds the least rights of each action, and that one less
-// refuses it by name and stops nothing.
+// TestFenceActionRights checks each action's minimum privileges. With one missing, the error names
+// it and nothing is stopped.
 func TestFenceActionRights(t *testing.T) {
 	t.Parallel()
 

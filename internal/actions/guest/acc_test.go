@@ -16,7 +16,7 @@ func TestMain(m *testing.M) { acctest.Main(m) }
 
 var backupID = regexp.MustCompile(`local:backup/vzdump-lxc-[0-9A-Za-z_.-]+`)
 
-// TestAccActions makes a snapshot of a VM and returns to it, and backs up a container.
+// TestAccActions snapshots a VM and rolls it back, and backs up a container.
 func TestAccActions(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -70,7 +70,8 @@ action "proxmox_backup" "web" {
 	}
 }
 
-// TestAccMigrate moves a VM that runs to another of its nodes, where the next plan leaves it.
+// TestAccMigrate migrates a running VM to another of its allowed nodes, and checks that the next
+// plan leaves it there.
 func TestAccMigrate(t *testing.T) {
 	t.Parallel()
 	target := acctest.NewOn(t, 2)

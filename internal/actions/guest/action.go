@@ -1,5 +1,5 @@
-// Package guest is the actions on guests that the provider owns, VMs and containers alike:
-// proxmox_backup, proxmox_migrate and proxmox_rollback.
+// Package guest implements the actions on managed VMs and containers: proxmox_backup,
+// proxmox_migrate and proxmox_rollback.
 package guest
 
 import (
@@ -30,22 +30,22 @@ var (
 	_ action.ActionWithModifyPlan = (*guestAction)(nil)
 )
 
-// guestAction is any of the actions.
+// guestAction is the common implementation of the actions.
 type guestAction struct {
 	tfbase.ActionBase
 	*work
 }
 
-// work is what tells the actions apart.
+// work is the part that is specific to one action.
 type work struct {
-	// verb says what it does to a guest.
+	// verb names the operation in errors. doc is the action's description.
 	verb, doc string
-	// timeout is how long it may take unless it is told.
+	// timeout is the default timeout.
 	timeout    string
 	attributes map[string]schema.Attribute
-	// uses are what it takes of the token; guest is nil while it is not known.
+	// uses returns the capabilities that the token needs. guest is nil while it is unknown.
 	uses func(ctx context.Context, config tfsdk.Config, guest *proxmox.Guest) []tfbase.Use
-	// check refuses what cannot be. It may be nil.
+	// check runs the action's plan-time checks. It may be nil.
 	check func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, diags *diag.Diagnostics)
 	run   func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, say func(string)) error
 }
@@ -57,7 +57,8 @@ func (a *guestAction) Schema(_ context.Context, _ action.SchemaRequest, resp *ac
 			Required: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: "The VM or container, inside the provider's `vmid_range`.",
 		},
 		"uid": schema.StringAttribute{
-			Optional: true, MarkdownDescription: "The guest's `uid`. If set, the action fails when another guest has the VMID. If omitted, any guest of this provider is accepted.",
+			Optional: true, MarkdownDescription: "The guest's `uid`. If set, the action fails when another guest has the VMID. If " +
+				"omitted, any guest managed by this provider is accepted.",
 		},
 		"timeout": schema.StringAttribute{
 			Optional: true, Validators: []validator.String{validators.Duration()}, MarkdownDescription: fmt.Sprintf("The timeout of the whole action. Defaults to `%s`.", a.timeout),
@@ -67,29 +68,29 @@ func (a *guestAction) Schema(_ context.Context, _ action.SchemaRequest, resp *ac
 	resp.Schema = schema.Schema{MarkdownDescription: a.doc, Attributes: attributes}
 }
 
-// text reads a text of the configuration, "" where it is not given, or not known yet.
+// text returns a string attribute, or "" if it is null or unknown.
 func text(ctx context.Context, config tfsdk.Config, name string) string {
 	var value types.String
 	config.GetAttribute(ctx, path.Root(name), &value)
 	return value.ValueString()
 }
 
-// flag reads a boolean of the configuration.
+// flag returns a boolean attribute.
 func flag(ctx context.Context, config tfsdk.Config, name string) bool {
 	var value types.Bool
 	config.GetAttribute(ctx, path.Root(name), &value)
 	return value.ValueBool()
 }
 
-// vmid is the guest's id, 0 while it is not known.
+// vmid returns the VMID, or 0 while it is unknown.
 func vmid(ctx context.Context, config tfsdk.Config, diags *diag.Diagnostics) int {
 	var value types.Int64
 	diags.Append(config.GetAttribute(ctx, path.Root("vmid"), &value)...)
 	return int(value.ValueInt64())
 }
 
-// ModifyPlan refuses what the token, the range or the guest does not allow. A guest that is
-// made in the same run is there when the action is invoked.
+// ModifyPlan rejects an action that the token, the range or the guest does not allow. A missing
+// guest is accepted, because the same run may create it before the action is invoked.
 func (a *guestAction) ModifyPlan(ctx context.Context, req action.ModifyPlanRequest, resp *action.ModifyPlanResponse) {
 	diags := &resp.Diagnostics
 	id := vmid(ctx, req.Config, diags)
@@ -97,8 +98,8 @@ func (a *guestAction) ModifyPlan(ctx context.Context, req action.ModifyPlanReque
 		return
 	}
 	if !a.Data.VMIDRange.Contains(id) {
-		diags.AddAttributeError(path.Root("vmid"), fmt.Sprintf("vmid %d is outside the range", id),
-			fmt.Sprintf("The provider owns no guests outside its vmid_range, %s.", a.Data.VMIDRange))
+		diags.AddAttributeError(path.Root("vmid"), fmt.Sprintf("VMID %d is outside the range of managed guests", id),
+			fmt.Sprintf("The provider only manages guests inside its vmid_range, %s.", a.Data.VMIDRange))
 		return
 	}
 	ctx, cancel := a.WithReadTimeout(ctx)
@@ -123,7 +124,7 @@ func (a *guestAction) ModifyPlan(ctx context.Context, req action.ModifyPlanReque
 	}
 }
 
-// Invoke does the work, telling how far it has come.
+// Invoke runs the action and reports its progress.
 func (a *guestAction) Invoke(ctx context.Context, req action.InvokeRequest, resp *action.InvokeResponse) {
 	diags := &resp.Diagnostics
 	id := vmid(ctx, req.Config, diags)

@@ -18,7 +18,7 @@ const (
 	container = 20001
 )
 
-// newLab has a VM and a container of ours, and a stranger, 20002.
+// newLab returns a lab with a managed VM, a managed container, and the unmanaged guest 20002.
 func newLab(t *testing.T, version string) *protocol.Lab {
 	t.Helper()
 
@@ -34,7 +34,7 @@ func newLab(t *testing.T, version string) *protocol.Lab {
 	return lab
 }
 
-// done invokes an action that succeeds, and returns its last words.
+// done invokes an action that must succeed, and returns its last progress message.
 func done(t *testing.T, lab *protocol.Lab, name string, config protocol.Object) string {
 	t.Helper()
 
@@ -59,7 +59,7 @@ func TestBackup(t *testing.T) {
 				t.Errorf("it says %q", said)
 			}
 		}
-		// An answer that is lost makes no second backup.
+		// A lost response does not cause a second backup.
 		lab.Spoil(t, pvelab.Fault{Method: http.MethodPost, Path: "/nodes/pve1/vzdump", Drop: pvelab.DropAfter})
 		done(t, lab, "proxmox_backup", protocol.Object{"vmid": vm, "storage": "local", "protected": true})
 		if made := lab.Counters().Snapshot().Requests["POST /nodes/{node}/vzdump"]; made != 3 {
@@ -103,7 +103,8 @@ func TestMigrate(t *testing.T) {
 	}
 }
 
-// TestRefused: what cannot be is refused in the plan, and strangers are left alone.
+// TestRefused checks that impossible actions are rejected at plan time, and that unmanaged guests
+// are left alone.
 func TestRefused(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")

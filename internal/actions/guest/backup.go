@@ -28,7 +28,7 @@ func NewBackup() action.Action {
 	return &guestAction{tfbase.ActionBase{Name: "backup"}, backup}
 }
 
-// periods are the options of PVE's retention, by the attribute.
+// periods are the attributes of keep, each named after a PVE retention option.
 var periods = []string{"last", "hourly", "daily", "weekly", "monthly", "yearly"}
 
 var backup = &work{
@@ -38,7 +38,7 @@ var backup = &work{
 		"same node wait for each other.",
 	attributes: map[string]schema.Attribute{
 		"storage": schema.StringAttribute{
-			Required: true, Validators: []validator.String{validators.StorageName()}, MarkdownDescription: "The storage for the backup, which allows the content `backup`.",
+			Required: true, Validators: []validator.String{validators.StorageName()}, MarkdownDescription: "The storage for the backup. It must allow the content type `backup`.",
 		},
 		"mode": schema.StringAttribute{
 			Optional: true, Validators: []validator.String{stringvalidator.OneOf("snapshot", "suspend", "stop")},
@@ -62,7 +62,7 @@ var backup = &work{
 	},
 	uses: func(ctx context.Context, config tfsdk.Config, _ *proxmox.Guest) []tfbase.Use {
 		scope := privileges.Scope{"backup": {text(ctx, config, "storage")}}
-		uses := []tfbase.Use{{Capability: "backup", Action: "back the guest up", Scope: scope}}
+		uses := []tfbase.Use{{Capability: "backup", Action: "back up the guest", Scope: scope}}
 		if retention(ctx, config) != "" {
 			uses = append(uses, tfbase.Use{Capability: "backup.prune", Action: "remove older backups", Scope: privileges.Scope{"backup": scope["backup"]}})
 		}
@@ -106,7 +106,7 @@ func keepAttributes() map[string]schema.Attribute {
 	return attributes
 }
 
-// retention is what is kept, as PVE writes it.
+// retention returns the keep attribute in PVE's format.
 func retention(ctx context.Context, config tfsdk.Config) string {
 	var kept []string
 	for _, period := range periods {

@@ -60,11 +60,11 @@ var migrate = &work{
 		}
 		migration, err := client.VMs.CheckMigration(ctx, guest.Node, guest.VMID, target)
 		if err != nil {
-			explain.AddError(diags, fmt.Sprintf("find out whether %s can move to %s", guest, target), err)
+			explain.AddError(diags, fmt.Sprintf("check whether %s can be migrated to %s", guest, target), err)
 			return
 		}
 		if refusal := migration.Refusal(target, text(ctx, config, "storage")); refusal != "" {
-			diags.AddAttributeError(path.Root("node"), fmt.Sprintf("%s cannot move to %s", guest, target), "PVE would refuse it: "+refusal+".")
+			diags.AddAttributeError(path.Root("node"), fmt.Sprintf("Cannot migrate %s to %s", guest, target), "Proxmox VE would reject the migration: "+refusal+".")
 		}
 	},
 	run: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, say func(string)) error {
@@ -84,8 +84,8 @@ var migrate = &work{
 	},
 }
 
-// checkTargetStorage refuses a target storage that PVE would ignore: the request to the HA manager
-// carries none, so that local volumes go to the storage of the same name.
+// checkTargetStorage rejects a target storage that PVE would ignore. The request to the HA manager
+// has no storage, so local volumes go to the storage of the same name.
 func checkTargetStorage(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, storage string) error {
 	if storage == "" {
 		return nil
@@ -105,8 +105,8 @@ func checkTargetStorage(ctx context.Context, client *proxmox.Client, guest proxm
 	for _, volid := range slices.Sorted(maps.Values(config.Volumes())) {
 		name, _, _ := codec.SplitVolID(volid)
 		if name != storage && !slices.ContainsFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == name && bool(s.Shared) }) {
-			return fmt.Errorf("PVE ignores storage for a guest that HA manages, so that %s would not go to %s; "+
-				"omit storage, or take the guest out of HA for the migration", volid, storage)
+			return fmt.Errorf("the migration ignores storage for a guest that HA manages, so %s would not be moved to %s; omit storage, or "+
+				"remove the guest from HA for the migration", volid, storage)
 		}
 	}
 	return nil

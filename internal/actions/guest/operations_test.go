@@ -24,7 +24,8 @@ func powerOn(t *testing.T, lab *protocol.Lab, node string, vmid int) string {
 	return status.Status
 }
 
-// TestActionsDuringBackup: each leaves the guest with the power that it would have without the backup.
+// TestActionsDuringBackup checks that each action leaves the guest in the same power state as
+// without the backup.
 func TestActionsDuringBackup(t *testing.T) {
 	t.Parallel()
 
@@ -70,7 +71,7 @@ func TestActionsDuringBackup(t *testing.T) {
 	}
 }
 
-// TestStopOfStoppedVMDuringBackup: there is nothing to wait for.
+// TestStopOfStoppedVMDuringBackup checks that the stop does not wait for the backup.
 func TestStopOfStoppedVMDuringBackup(t *testing.T) {
 	t.Parallel()
 
@@ -119,8 +120,8 @@ func TestMigrateHAGuestToStorage(t *testing.T) {
 	}
 }
 
-// TestStopDuringRestartMigration: the container is off meanwhile, and the migration starts it on
-// the target node.
+// TestStopDuringRestartMigration stops a container while it is off for a migration, which then
+// starts it on the target node.
 func TestStopDuringRestartMigration(t *testing.T) {
 	t.Parallel()
 

@@ -33,20 +33,21 @@ var rollback = &work{
 		"snapshot": schema.StringAttribute{Required: true, MarkdownDescription: "The snapshot's name."},
 	},
 	uses: func(context.Context, tfsdk.Config, *proxmox.Guest) []tfbase.Use {
-		return []tfbase.Use{{Capability: "snapshot.rollback", Action: "roll the guest back"}}
+		return []tfbase.Use{{Capability: "snapshot.rollback", Action: "roll back the guest"}}
 	},
 	check: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, diags *diag.Diagnostics) {
 		name := text(ctx, config, "snapshot")
 		if name == "" {
 			return
 		}
-		// One that is made in the same run is there when the action is invoked.
+		// A missing snapshot is only a warning: the same run may create it before the action is
+		// invoked.
 		all, err := client.Guests(guest.GuestKind()).Snapshots(ctx, guest.Node, guest.VMID)
 		switch names := proxmox.SnapshotNames(all); {
 		case err != nil:
 			explain.AddError(diags, "list the snapshots of "+guest.String(), err)
 		case !slices.Contains(names, name):
-			diags.AddAttributeWarning(path.Root("snapshot"), fmt.Sprintf("%s has no snapshot %q yet", guest, name), "It has these: "+strings.Join(names, ", ")+".")
+			diags.AddAttributeWarning(path.Root("snapshot"), fmt.Sprintf("%s has no snapshot %q yet", guest, name), "Existing snapshots: "+strings.Join(names, ", ")+".")
 		default:
 			checkMostRecent(ctx, client, guest, all, name, diags)
 		}
@@ -61,7 +62,7 @@ var rollback = &work{
 	},
 }
 
-// checkMostRecent refuses a snapshot that newer ones block.
+// checkMostRecent rejects a rollback that newer snapshots prevent.
 func checkMostRecent(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, all []proxmox.Snapshot, name string, diags *diag.Diagnostics) {
 	var block proxmox.RollbackBlock
 	config, err := client.Pending(ctx, guest.GuestKind(), guest.Node, guest.VMID)
@@ -71,7 +72,7 @@ func checkMostRecent(ctx context.Context, client *proxmox.Client, guest proxmox.
 	explain.AddError(diags, fmt.Sprintf("check whether %s can be rolled back to %q", guest, name), err)
 	if block.Volume != "" {
 		diags.AddAttributeError(path.Root("snapshot"), fmt.Sprintf("Cannot roll back %s: %q is not its most recent snapshot", guest, name),
-			fmt.Sprintf("The storage of %s rolls back to the most recent snapshot only. Delete the newer ones first, in an apply of their own: %s.",
+			fmt.Sprintf("The storage of %s can only roll back to the most recent snapshot. Delete the newer ones first, in a separate apply: %s.",
 				block.Volume, strings.Join(block.Newer, ", ")))
 	}
 }

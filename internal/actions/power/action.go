@@ -1,4 +1,4 @@
-// Package power is the actions proxmox_vm_power and proxmox_container_power.
+// Package power implements the actions proxmox_vm_power and proxmox_container_power.
 package power
 
 import (
@@ -23,7 +23,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// powerAction is the action of either kind of guest.
+// powerAction is the common implementation for both kinds of guest.
 type powerAction struct {
 	tfbase.ActionBase
 	*kind
@@ -34,17 +34,17 @@ var (
 	_ action.ActionWithModifyPlan = (*powerAction)(nil)
 )
 
-// kind is what tells the two actions apart.
+// kind is the part that is specific to VMs or containers.
 type kind struct {
-	// guest is the word for the guest.
+	// guest is the noun used in messages.
 	guest string
 	docs  map[string]string
-	// foreign is whether the attribute of that name is offered.
+	// foreign is set if the action has a foreign attribute.
 	foreign bool
 	command func(context.Context, *proxmox.Client, lifecycle.PowerCommand) error
 }
 
-// Command is the configuration that both have.
+// Command is the configuration common to both actions.
 type Command struct {
 	Command         types.String `tfsdk:"command"`
 	VMID            types.Int64  `tfsdk:"vmid"`
@@ -77,7 +77,7 @@ func (a *powerAction) Schema(_ context.Context, _ action.SchemaRequest, resp *ac
 	}
 }
 
-// ModifyPlan refuses what the range and the fence scope do not allow.
+// ModifyPlan rejects a guest outside the range or the fence scope.
 func (a *powerAction) ModifyPlan(ctx context.Context, req action.ModifyPlanRequest, resp *action.ModifyPlanResponse) {
 	config, foreign := a.read(ctx, req.Config, &resp.Diagnostics)
 	if !a.Ready() || resp.Diagnostics.HasError() || config.VMID.IsUnknown() || foreign.IsUnknown() {
@@ -89,12 +89,12 @@ func (a *powerAction) ModifyPlan(ctx context.Context, req action.ModifyPlanReque
 		return
 	}
 	if a.Data.RequireVMIDRange(&resp.Diagnostics) && !a.Data.VMIDRange.Contains(int(config.VMID.ValueInt64())) {
-		resp.Diagnostics.AddAttributeError(path.Root("vmid"), fmt.Sprintf("vmid %d is outside the range", config.VMID.ValueInt64()),
-			fmt.Sprintf("The provider owns no %s outside its vmid_range, %s.", a.guest, a.Data.VMIDRange))
+		resp.Diagnostics.AddAttributeError(path.Root("vmid"), fmt.Sprintf("VMID %d is outside the range of managed guests", config.VMID.ValueInt64()),
+			fmt.Sprintf("The provider only manages a %s if it is inside vmid_range, %s.", a.guest, a.Data.VMIDRange))
 	}
 }
 
-// Invoke obeys the command.
+// Invoke runs the command.
 func (a *powerAction) Invoke(ctx context.Context, req action.InvokeRequest, resp *action.InvokeResponse) {
 	config, foreign := a.read(ctx, req.Config, &resp.Diagnostics)
 	client := a.Client(&resp.Diagnostics)
@@ -114,7 +114,7 @@ func (a *powerAction) Invoke(ctx context.Context, req action.InvokeRequest, resp
 	explain.AddError(&resp.Diagnostics, fmt.Sprintf("%s %s %d", command.Verb, a.guest, command.VMID), err)
 }
 
-// read reads the configuration, and foreign where there is such an attribute.
+// read reads the configuration, including foreign if the action has it.
 func (a *powerAction) read(ctx context.Context, from tfsdk.Config, diags *diag.Diagnostics) (Command, types.Bool) {
 	if !a.foreign {
 		var config Command

@@ -7,7 +7,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// NewContainer returns the action for containers. Fencing reaches none of others.
+// NewContainer returns the action for containers. It does not support unmanaged containers.
 func NewContainer() action.Action {
 	return &powerAction{tfbase.ActionBase{Name: "container_power"}, container}
 }
@@ -15,12 +15,13 @@ func NewContainer() action.Action {
 var container = &kind{
 	guest: "container", command: lifecycle.CommandContainer,
 	docs: map[string]string{
-		"": "Starts, stops, shuts down or reboots one of the provider's containers, and waits for the result.\n\n" +
-			"`pause` and `resume` are rejected, since Proxmox VE's call for them is experimental and fails. A command that does not apply is rejected " +
-			"with the reason before anything is changed.",
-		"command":    "`start`, `stop`, `shutdown` or `reboot`.",
-		"vmid":       "The container, inside the provider's `vmid_range`.",
-		"uid":        "The `uid` of the `proxmox_container`. If set, the action fails when another guest has the VMID. If omitted, any container of this provider is accepted.",
+		"": "Starts, stops, shuts down or reboots a managed container, and waits for the result.\n\n`pause` and `resume` are rejected, " +
+			"since Proxmox VE's call for them is experimental and fails. A command that does not apply is rejected with the " +
+			"reason before anything is changed.",
+		"command": "`start`, `stop`, `shutdown` or `reboot`.",
+		"vmid":    "The container, inside the provider's `vmid_range`.",
+		"uid": "The `uid` of the `proxmox_container`. If set, the action fails when another guest has the VMID. If omitted, any " +
+			"container managed by this provider is accepted.",
 		"force_stop": "Whether to force a stop if the shutdown times out.",
 		"timeout":    "The timeout of the whole action. Defaults to `10m`.",
 	},

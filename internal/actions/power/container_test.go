@@ -11,8 +11,8 @@ import (
 	"terraform-provider-proxmox/internal/provider"
 )
 
-// newContainerLab has a container of ours, 20000, one of others, 20001, and a VM of ours,
-// 20002.
+// newContainerLab returns a lab with the managed container 20000, the unmanaged container 20001,
+// and the managed VM 20002.
 func newContainerLab(t *testing.T) *protocol.Lab {
 	t.Helper()
 

@@ -5,7 +5,6 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/action"
 
-	"terraform-provider-proxmox/internal/fenceconfig"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/tfbase"
 )
@@ -23,9 +22,9 @@ var vm = &kind{
 			"with the reason.",
 		"command":    "One of `" + strings.Join(lifecycle.PowerVerbs(), "`, `") + "`.",
 		"vmid":       "The VM.",
-		"uid":        fenceconfig.Docs["uid"],
+		"uid":        "The `uid` of the `proxmox_vm`. If set, the action fails when another guest has the VMID. If omitted, any VM managed by this provider is accepted.",
 		"foreign":    "Whether to allow an unmanaged VM that is listed in the provider's `fence_scope`. Such a VM can only be started, stopped and shut down.",
 		"force_stop": "Whether to force a stop if the shutdown times out.",
-		"timeout":    fenceconfig.Docs["timeout"],
+		"timeout":    "The timeout of the whole action. Defaults to `10m`.",
 	},
 }

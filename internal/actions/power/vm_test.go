@@ -15,7 +15,7 @@ import (
 
 const uid = "5f0c1f3e-6a7b-4c8d-9e0f-112233445566"
 
-// newLab has a VM of ours, 20000, and a stranger in the fence scope, 101.
+// newLab returns a lab with the managed VM 20000, and the unmanaged VM 101 in the fence scope.
 func newLab(t *testing.T, version string) *protocol.Lab {
 	t.Helper()
 
@@ -71,8 +71,7 @@ func TestPower(t *testing.T) {
 	})
 }
 
-// TestPowerUnderHA holds that a command waits for the manager, for which it is
-// only a request.
+// TestPowerUnderHA checks that a command waits for the HA manager, which treats it as a request.
 func TestPowerUnderHA(t *testing.T) {
 	t.Parallel()
 
@@ -119,8 +118,8 @@ func TestPowerRefused(t *testing.T) {
 	})
 }
 
-// TestPowerPlan refuses without a call what the range and the fence scope do not
-// allow.
+// TestPowerPlan checks that the plan rejects a guest outside the range or the fence scope, without
+// any request.
 func TestPowerPlan(t *testing.T) {
 	t.Parallel()
 
@@ -143,7 +142,7 @@ func TestPowerPlan(t *testing.T) {
 	}
 }
 
-// TestPowerFails has a command fail, run out of time, and be interrupted.
+// TestPowerFails has a command fail, time out, and be interrupted.
 func TestPowerFails(t *testing.T) {
 	t.Parallel()
 
@@ -172,7 +171,8 @@ func TestPowerFails(t *testing.T) {
 		failed("may still be running", "deadline")
 	})
 	lab := newLab(t, "9.2")
-	// The interruption may come before the task begins. If it comes later, the task must not have ended.
+	// The interrupt may come before the task starts. If it comes later, the task must still be
+	// running.
 	_, err := lab.Faults().AddTask(pvelab.TaskFault{Type: "qmstart", Hold: true})
 	protocol.Must(t, err)
 	start := protocol.Object{"command": "start", "vmid": 20000}
@@ -181,8 +181,7 @@ func TestPowerFails(t *testing.T) {
 	}
 }
 
-// TestPowerRights holds the least rights of a command, and that one less refuses
-// it by name.
+// TestPowerRights checks a command's minimum privileges, and that the error names a missing one.
 func TestPowerRights(t *testing.T) {
 	t.Parallel()
 

@@ -34,8 +34,8 @@ func removePool(t *testing.T, target *acctest.Target, pool string) {
 	})
 }
 
-// TestAccConnection registers a cluster, sees nothing change, and leaves the
-// pool behind.
+// TestAccConnection creates a connection, checks that the next plan is empty, and that the pool
+// survives the destroy.
 func TestAccConnection(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -64,7 +64,7 @@ func TestAccConnection(t *testing.T) {
 		t.Errorf("the second plan is not empty: %v\n%s", err, output)
 	}
 
-	// The identity is what it is imported by.
+	// The import ID is the identity.
 	acctest.MustRun(t, workspace, "state", "rm", "proxmox_connection.test")
 	identity := fmt.Sprint(found["identity"])
 	write(t, workspace, target, "acc-connection", body+fmt.Sprintf("cluster = %q\n", identity))
@@ -80,7 +80,8 @@ func TestAccConnection(t *testing.T) {
 	}
 }
 
-// TestAccConnection_notReady fails with every reason at once, or reports them.
+// TestAccConnection_notReady checks that all unmet conditions are listed together, as an error or
+// only in conditions.
 func TestAccConnection_notReady(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -119,7 +120,7 @@ func TestAccConnection_notReady(t *testing.T) {
 	acctest.Says(t, output, "The endpoint belongs to another cluster than expected", `"another"`)
 }
 
-// TestAccConnection_drift shows what changes behind Terraform's back.
+// TestAccConnection_drift checks that changes made outside Terraform show in the plan.
 func TestAccConnection_drift(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -149,8 +150,7 @@ func TestAccConnection_drift(t *testing.T) {
 	}
 }
 
-// TestAccConnection_andGuests makes the pool and what is put into it in one
-// apply.
+// TestAccConnection_andGuests creates the pool and a guest in it in one apply.
 func TestAccConnection_andGuests(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)

@@ -23,8 +23,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 )
 
-// impostor is a server with a certificate that signs itself, for an address,
-// until a time. It answers nothing.
+// impostor starts a server with a self-signed certificate for an address, valid until a given time.
+// It serves nothing.
 func impostor(t *testing.T, address net.IP, until time.Time) (url, ca string) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -36,7 +36,7 @@ func impostor(t *testing.T, address net.IP, until time.Time) (url, ca string) {
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	acctest.Must(t, err)
 	server := httptest.NewUnstartedServer(http.NotFoundHandler())
-	server.Config.ErrorLog = log.New(io.Discard, "", 0) // Refused handshakes are the point.
+	server.Config.ErrorLog = log.New(io.Discard, "", 0) // Failed handshakes are expected.
 	server.TLS = &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}, MinVersion: tls.VersionTLS12}
 	server.StartTLS()
 	t.Cleanup(server.Close)
@@ -44,7 +44,7 @@ func impostor(t *testing.T, address net.IP, until time.Time) (url, ca string) {
 	return server.URL, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
 }
 
-// fingerprint is that of an endpoint's certificate, as PVE shows it.
+// fingerprint returns the fingerprint of an endpoint's certificate, as PVE shows it.
 func fingerprint(t *testing.T, endpoint string) string {
 	t.Helper()
 	dialer := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}} // Nothing is sent.
@@ -57,8 +57,7 @@ func fingerprint(t *testing.T, endpoint string) string {
 	return strings.ReplaceAll(fmt.Sprintf("% X", sum), " ", ":")
 }
 
-// TestAccConnection_tls: whatever is wrong with a certificate has a message of
-// its own, with what to do about it.
+// TestAccConnection_tls checks that each certificate problem has its own message, with a remedy.
 func TestAccConnection_tls(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)

@@ -18,15 +18,14 @@ import (
 )
 
 const (
-	// maxSkew is the difference between clocks from which on PVE refuses tickets
-	// of another node.
+	// maxSkew is the clock difference at which PVE rejects another node's tickets.
 	maxSkew = 5 * time.Minute
-	// skewStep is how precisely a difference is told: less would change with each
-	// look.
+	// skewStep is the precision of the reported difference. A finer one would change with every
+	// refresh.
 	skewStep = 10 * time.Second
 )
 
-// assessment is one look at a cluster, against what is declared.
+// assessment is one check of a cluster against the declared requirements.
 type assessment struct {
 	client *proxmox.Client
 	bounds proxmox.VMIDRange
@@ -40,8 +39,8 @@ type assessment struct {
 	templates    []int
 
 	held proxmox.Permissions
-	// vnets are the declared bridges that are VNets: they lie in a zone of their
-	// own, which the lists of nodes do not tell.
+	// vnets are the declared bridges that are VNets. They are in their own zone, which the nodes'
+	// lists do not show.
 	vnets map[string]bool
 
 	identity, answering string
@@ -66,7 +65,7 @@ func newAssessment(ctx context.Context, client *proxmox.Client, bounds proxmox.V
 	return a
 }
 
-// value reports the diagnostics of a conversion to the assessment's.
+// value unwraps the result of a conversion, and adds its diagnostics to the assessment's.
 func value[T any](converted T, problems diag.Diagnostics) func(*assessment) T {
 	return func(a *assessment) T {
 		a.diags.Append(problems...)
@@ -81,8 +80,8 @@ func (a *assessment) add(kind, subject, status, format string, args ...any) {
 // met adds a condition that is met.
 func (a *assessment) met(kind, subject string) { a.add(kind, subject, met, "") }
 
-// identify finds out which cluster answers. Another one than was declared or
-// known is an error, before anything else is asked.
+// identify determines which cluster responds. If it is not the declared or previously known one,
+// that is an error, and nothing else is checked.
 func (a *assessment) identify(ctx context.Context, known string) bool {
 	status, err := a.client.Cluster.Status(ctx)
 	if apierrors.IsPermission(err) {
@@ -100,26 +99,27 @@ func (a *assessment) identify(ctx context.Context, known string) bool {
 	}
 	switch {
 	case a.cluster != "" && !status.Is(a.cluster):
-		a.diags.AddAttributeError(path.Root("cluster"), "The endpoint belongs to another cluster than expected",
-			fmt.Sprintf("The configuration expects %q, but behind the endpoint is %s. Nothing was done. Correct the provider's endpoint, or cluster.", a.cluster, clusterOf(status)))
+		a.diags.AddAttributeError(path.Root("cluster"), "The endpoint belongs to an unexpected cluster",
+			fmt.Sprintf("The configuration expects %q, but the endpoint belongs to %s. Nothing was changed. Correct the provider's "+
+				"endpoint or the cluster attribute.", a.cluster, clusterOf(status)))
 		return false
 	case known != "" && !status.Is(known):
-		a.diags.AddError("The endpoint belongs to another cluster than expected",
-			fmt.Sprintf("This connection was created for %q, but behind the endpoint is %s. Nothing was done. Correct the provider's endpoint. If the cluster was replaced on "+
-				"purpose, remove the connection from the state (`terraform state rm`).", known, clusterOf(status)))
+		a.diags.AddError("The endpoint belongs to an unexpected cluster",
+			fmt.Sprintf("This connection was created for %q, but the endpoint belongs to %s. Nothing was changed. Correct the "+
+				"provider's endpoint. If the cluster was replaced on purpose, remove the connection from the state (`terraform state rm`).", known, clusterOf(status)))
 		return false
 	case known != "" && known != a.identity:
 		a.diags.AddWarning("The node has joined a cluster",
 			fmt.Sprintf("It was %s, and is now part of %s. It is treated as the same cluster.", known, clusterOf(status)))
 	}
 	a.met("cluster", a.identity)
-	// No other node is asked.
+	// Only a node with quorum is queried, so the response proves quorum.
 	a.met("quorum", a.identity)
 	return true
 }
 
-// unidentified goes on with a cluster that the token may not identify, unless
-// it has to be a certain one.
+// unidentified handles a token that may not identify the cluster. The condition is unmet if a
+// cluster was declared, and unknown otherwise.
 func (a *assessment) unidentified(known string) bool {
 	const needed = "identifying the cluster requires Sys.Audit on /, which need not propagate"
 	if a.cluster != "" {
@@ -131,7 +131,7 @@ func (a *assessment) unidentified(known string) bool {
 	return true
 }
 
-// makePool makes the pool where it is not.
+// makePool creates the pool if it does not exist.
 func (a *assessment) makePool(ctx context.Context, pool string) {
 	if a.lookForPool(ctx, pool) {
 		return
@@ -139,7 +139,7 @@ func (a *assessment) makePool(ctx context.Context, pool string) {
 	err := a.client.Pools.Create(ctx, pool, "Guests and reserved guest ids of Terraform")
 	a.conditions = slices.DeleteFunc(a.conditions, func(c condition) bool { return c.Type == "pool" })
 	switch {
-	// One that is there after all is the one that is wanted.
+	// A pool that turns out to exist is fine.
 	case err == nil, apierrors.IsExists(err):
 		a.met("pool", pool)
 	case apierrors.IsPermission(err):
@@ -149,7 +149,7 @@ func (a *assessment) makePool(ctx context.Context, pool string) {
 	}
 }
 
-// lookForPool reports whether the pool is there.
+// lookForPool reports whether the pool exists, and records the condition.
 func (a *assessment) lookForPool(ctx context.Context, pool string) bool {
 	pools, err := a.client.Pools.List(ctx)
 	if err != nil {
@@ -160,11 +160,11 @@ func (a *assessment) lookForPool(ctx context.Context, pool string) bool {
 		a.met("pool", pool)
 		return true
 	}
-	a.add("pool", pool, unmet, "it does not exist, or seeing it requires Pool.Audit on /pool/%s", pool)
+	a.add("pool", pool, unmet, "it does not exist, or the token lacks Pool.Audit on /pool/%s to see it", pool)
 	return false
 }
 
-// examine looks at everything but the identity and the pool.
+// examine checks everything except the identity and the pool.
 func (a *assessment) examine(ctx context.Context) {
 	if a.diags.HasError() {
 		return
@@ -190,7 +190,7 @@ func (a *assessment) examine(ctx context.Context) {
 	a.examineTemplates(ctx)
 }
 
-// examineNodes looks at the nodes and their clocks.
+// examineNodes checks the nodes and their clocks.
 func (a *assessment) examineNodes(ctx context.Context) {
 	nodes, err := a.client.Nodes.List(ctx)
 	if err != nil {
@@ -213,7 +213,7 @@ func (a *assessment) examineNodes(ctx context.Context) {
 func (a *assessment) examineNode(ctx context.Context, node string, found *nodeModel) {
 	version, err := a.client.Nodes.Version(ctx, node)
 	if err != nil {
-		a.add("node", node, unknown, "it does not answer: %v", err)
+		a.add("node", node, unknown, "it does not respond: %v", err)
 		return
 	}
 	found.Version = types.StringValue(version.String())
@@ -226,7 +226,7 @@ func (a *assessment) examineNode(ctx context.Context, node string, found *nodeMo
 	case err != nil:
 		a.add("clock", node, unknown, "it cannot be read: %v", err)
 	default:
-		// PVE tells whole seconds; the answer was made on the way back.
+		// PVE reports whole seconds. Assume that it read its clock halfway through the request.
 		skew := clock.Sub(asked.Add(time.Since(asked) / 2)).Truncate(skewStep)
 		found.ClockSkew = types.Int64Value(int64(skew / time.Second))
 		a.judgeClock(node, skew)
@@ -245,7 +245,7 @@ func (a *assessment) judgeClock(node string, skew time.Duration) {
 	a.add("clock", node, unmet, "it is %s %s this machine's, which affects the validity of certificates and tickets", skew.Abs(), direction)
 }
 
-// examineCapabilities holds the token's privileges against what is wanted.
+// examineCapabilities checks the token's privileges against the declared capabilities.
 func (a *assessment) examineCapabilities() {
 	for _, name := range a.capabilities {
 		capability, _ := privileges.CapabilityOf(name)
@@ -263,7 +263,7 @@ func (a *assessment) examineCapabilities() {
 	}
 }
 
-// scope are the declared objects.
+// scope returns the declared objects.
 func (a *assessment) scope() privileges.Scope {
 	scope := privileges.Scope{"node": a.online}
 	if a.pool != "" {

@@ -14,13 +14,13 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// judgeCapability says what is missing, or that nothing is granted at all.
+// judgeCapability records which privileges are missing, or that the token has none at all.
 func (a *assessment) judgeCapability(name string, found privilegeModel) {
 	switch {
 	case len(found.Missing) == 0 && len(found.Inferred) == 0:
 		a.met("capability", name)
 	case len(found.Missing) == 0:
-		a.add("capability", name, met, "held on some objects: %s", strings.Join(found.Inferred, ", "))
+		a.add("capability", name, met, "granted on some objects only: %s", strings.Join(found.Inferred, ", "))
 	case a.held.Empty():
 		a.add("capability", name, unmet, "the token has no privileges. %s", explain.Separation)
 	default:
@@ -28,14 +28,14 @@ func (a *assessment) judgeCapability(name string, found privilegeModel) {
 	}
 }
 
-// examineStorages looks at each declared storage on every node that is online.
+// examineStorages checks each declared storage on every online node.
 func (a *assessment) examineStorages(ctx context.Context) {
 	for _, name := range slices.Sorted(maps.Keys(a.storages)) {
 		verdict := newVerdict()
 		for _, node := range a.online {
 			list, err := a.client.View.Storages(ctx, node)
 			if err != nil {
-				verdict.unknown(node, "does not answer")
+				verdict.unknown(node, "does not respond")
 				continue
 			}
 			a.judgeStorage(ctx, verdict, node, list, a.storages[name])
@@ -50,7 +50,7 @@ func (a *assessment) judgeStorage(ctx context.Context, v *verdict, node string, 
 		if a.seesStorage(class.Storage) {
 			v.unmet(node, fmt.Sprintf("there is no storage %q", class.Storage))
 		} else {
-			v.unknown(node, fmt.Sprintf("storage %q does not exist, or the token may not see it: checking requires Datastore.Audit on /storage/%s", class.Storage, class.Storage))
+			v.unknown(node, fmt.Sprintf("storage %q does not exist, or the token cannot see it: checking requires Datastore.Audit on /storage/%s", class.Storage, class.Storage))
 		}
 		return
 	}
@@ -72,7 +72,7 @@ func (a *assessment) seesStorage(storage string) bool {
 	return a.holdsAny("/storage/"+storage, "Datastore.Audit", "Datastore.AllocateSpace")
 }
 
-// holdsAny reports whether one of some privileges is held on a path.
+// holdsAny reports whether the token has any of the privileges on a path.
 func (a *assessment) holdsAny(path string, names ...string) bool {
 	return slices.ContainsFunc(names, func(privilege string) bool {
 		proof, _ := privileges.CheckNeeds(a.held, []privileges.Need{{Path: path, Privilege: privilege}}, nil, a.version)
@@ -80,7 +80,7 @@ func (a *assessment) holdsAny(path string, names ...string) bool {
 	})
 }
 
-// examineNetworks looks for each declared bridge on every node that is online.
+// examineNetworks checks each declared bridge on every online node.
 func (a *assessment) examineNetworks(ctx context.Context) {
 	for _, name := range slices.Sorted(maps.Keys(a.networks)) {
 		bridge := a.networks[name].Bridge
@@ -88,7 +88,7 @@ func (a *assessment) examineNetworks(ctx context.Context) {
 		for _, node := range a.online {
 			list, err := a.client.View.Bridges(ctx, node)
 			if err != nil {
-				verdict.unknown(node, "does not answer")
+				verdict.unknown(node, "does not respond")
 				continue
 			}
 			i := slices.IndexFunc(list, func(each proxmox.Interface) bool { return each.Name == bridge })
@@ -96,7 +96,8 @@ func (a *assessment) examineNetworks(ctx context.Context) {
 			case i < 0 && a.holdsAny("/sdn/zones/localnetwork/"+bridge, "SDN.Use", "SDN.Audit"):
 				verdict.unmet(node, fmt.Sprintf("there is no bridge %q", bridge))
 			case i < 0:
-				verdict.unknown(node, fmt.Sprintf("bridge %q does not exist, or the token may not see it: checking requires SDN.Use on /sdn/zones/localnetwork/%s", bridge, bridge))
+				verdict.unknown(node, fmt.Sprintf("bridge %q does not exist, or the token cannot see it: checking requires SDN.Use on "+
+					"/sdn/zones/localnetwork/%s", bridge, bridge))
 			case list[i].Type == "vnet":
 				a.vnets[bridge] = true
 			case !list[i].Active:
@@ -107,7 +108,7 @@ func (a *assessment) examineNetworks(ctx context.Context) {
 	}
 }
 
-// examineTemplates looks whether each declared id is a template.
+// examineTemplates checks that each declared VMID is a template.
 func (a *assessment) examineTemplates(ctx context.Context) {
 	if len(a.templates) == 0 {
 		return
@@ -125,7 +126,7 @@ func (a *assessment) examineTemplates(ctx context.Context) {
 
 func (a *assessment) judgeTemplate(ctx context.Context, vmid int, guests []proxmox.Resource) (status, reason string) {
 	if a.bounds.Contains(vmid) {
-		return unmet, fmt.Sprintf("it lies inside the vmid_range %s, where the provider creates and destroys guests", a.bounds)
+		return unmet, fmt.Sprintf("it is inside the vmid_range %s, where the provider creates and destroys guests", a.bounds)
 	}
 	i := slices.IndexFunc(guests, func(g proxmox.Resource) bool { return g.VMID == vmid })
 	if i < 0 {
@@ -136,7 +137,7 @@ func (a *assessment) judgeTemplate(ctx context.Context, vmid int, guests []proxm
 		case free:
 			return unmet, "there is no such guest"
 		default:
-			return unknown, fmt.Sprintf("the token may not see it: checking requires VM.Audit on /vms/%d", vmid)
+			return unknown, fmt.Sprintf("the token cannot see it: checking requires VM.Audit on /vms/%d", vmid)
 		}
 	}
 	guest, err := guests[i], error(nil)
@@ -154,7 +155,7 @@ func (a *assessment) judgeTemplate(ctx context.Context, vmid int, guests []proxm
 	return met, ""
 }
 
-// verdict is what was found about one class, by reason, on which nodes.
+// verdict collects the problems of one class: for each reason, the affected nodes.
 type verdict struct{ failures, doubts map[string][]string }
 
 func newVerdict() *verdict {
@@ -165,7 +166,7 @@ func (v *verdict) unmet(node, reason string) { v.failures[reason] = append(v.fai
 
 func (v *verdict) unknown(node, reason string) { v.doubts[reason] = append(v.doubts[reason], node) }
 
-// conclude adds the class's condition.
+// conclude records the class's condition.
 func (v *verdict) conclude(a *assessment, kind, name string) {
 	switch {
 	case len(v.failures) > 0:
@@ -177,7 +178,7 @@ func (v *verdict) conclude(a *assessment, kind, name string) {
 	}
 }
 
-// byNode tells reasons with their nodes.
+// byNode formats each reason with its nodes.
 func byNode(reasons map[string][]string) string {
 	var parts []string
 	for _, reason := range slices.Sorted(maps.Keys(reasons)) {

@@ -48,7 +48,7 @@ func (l *lab) call(t *testing.T, method, path string, params byhand.Params) {
 	noError(t, l.hand.Call(t.Context(), method, path, params, nil))
 }
 
-// task makes a call that PVE answers with a task, and waits for it.
+// task sends a request that starts a task, and waits for the task.
 func (l *lab) task(t *testing.T, path string, params byhand.Params) {
 	t.Helper()
 	noError(t, l.hand.Task(t.Context(), http.MethodPost, path, params))
@@ -61,7 +61,7 @@ func noError(t *testing.T, err error) {
 	}
 }
 
-// look makes an assessment of what is declared.
+// look runs an assessment of the declared requirements.
 func (l *lab) look(t *testing.T, token, known string, declare func(*assessment)) (*assessment, diag.Diagnostics) {
 	t.Helper()
 	var diags diag.Diagnostics
@@ -83,7 +83,7 @@ func (l *lab) look(t *testing.T, token, known string, declare func(*assessment))
 	return a, diags
 }
 
-// condition finds the one condition of a type and subject.
+// condition returns the condition with a type and subject.
 func (a *assessment) condition(t *testing.T, kind, subject string) condition {
 	t.Helper()
 	i := slices.IndexFunc(a.conditions, func(c condition) bool { return c.Type == kind && c.Subject == subject })
@@ -93,7 +93,7 @@ func (a *assessment) condition(t *testing.T, kind, subject string) condition {
 	return a.conditions[i]
 }
 
-// TestDeclarations: each wrong declaration gives its reason, and each right one
+// TestDeclarations checks that each wrong declaration gives its reason, and that each correct one
 // is met.
 func TestDeclarations(t *testing.T) {
 	t.Parallel()
@@ -101,7 +101,7 @@ func TestDeclarations(t *testing.T) {
 	labtest.EachVersion(t, func(t *testing.T, version string) {
 		l := newLab(t, pvelab.Options{Version: version})
 		if version == "8.4" {
-			// VM.Monitor is all of the agent.
+			// VM.Monitor covers all guest agent calls.
 			testDeclarations(t, l, met)
 			return
 		}
@@ -109,8 +109,8 @@ func TestDeclarations(t *testing.T) {
 	})
 }
 
-// testDeclarations is given what the least token's right to run a command in a
-// guest is found to be.
+// testDeclarations takes the expected status of the least-privilege token's capability to run a
+// command in a guest.
 func testDeclarations(t *testing.T, l *lab, running string, lacks ...string) {
 	t.Helper()
 
@@ -215,7 +215,7 @@ func all(declare ...func(*assessment)) func(*assessment) {
 	}
 }
 
-// TestInactiveStorage cannot be had of the lab.
+// TestInactiveStorage tests directly a case that the lab cannot produce.
 func TestInactiveStorage(t *testing.T) {
 	t.Parallel()
 
@@ -228,8 +228,8 @@ func TestInactiveStorage(t *testing.T) {
 	}
 }
 
-// TestScopeOfVNets: which zone a VNet is of is not told, so that no privilege is
-// looked for on the nodes' own zone.
+// TestScopeOfVNets checks that no privilege is expected on the local zone for a VNet, whose zone is
+// not reported.
 func TestScopeOfVNets(t *testing.T) {
 	t.Parallel()
 
@@ -242,8 +242,7 @@ func TestScopeOfVNets(t *testing.T) {
 	}
 }
 
-// TestNodes: nodes that are away are told and not looked at, and clocks that are
-// wrong are told.
+// TestNodes checks that offline nodes are reported and skipped, and that clock skew is reported.
 func TestNodes(t *testing.T) {
 	t.Parallel()
 
@@ -271,8 +270,8 @@ func TestNodes(t *testing.T) {
 	}
 }
 
-// TestIdentity: another cluster is an error before anything is made; a node that
-// has joined a cluster is the same.
+// TestIdentity checks that a different cluster is an error before anything is created, and that a
+// node that joined a cluster counts as the same.
 func TestIdentity(t *testing.T) {
 	t.Parallel()
 

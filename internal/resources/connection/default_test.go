@@ -7,7 +7,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestRequireReadyDefault: true and null in the state both stand for the default, false does not.
+// TestRequireReadyDefault checks that both true and null in the state count as the default, and
+// false does not.
 func TestRequireReadyDefault(t *testing.T) {
 	t.Parallel()
 	connection := newLab(t, pvelab.Options{}).Manage(t, "proxmox_connection")

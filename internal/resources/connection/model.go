@@ -35,7 +35,7 @@ type model struct {
 	Conditions     types.List   `tfsdk:"conditions"`
 }
 
-// requiresReady reports whether an apply fails while something is not as declared.
+// requiresReady reports whether an unmet condition fails the apply.
 func (m model) requiresReady() bool { return m.RequireReady.IsNull() || m.RequireReady.ValueBool() }
 
 // storageClass is a declared storage.
@@ -49,21 +49,21 @@ type networkClass struct {
 	Bridge string `tfsdk:"bridge"`
 }
 
-// nodeModel is what is found of a node.
+// nodeModel is the observed state of a node.
 type nodeModel struct {
 	Online    types.Bool   `tfsdk:"online"`
 	Version   types.String `tfsdk:"version"`
 	ClockSkew types.Int64  `tfsdk:"clock_skew_seconds"`
 }
 
-// privilegeModel is what is found of a capability's privileges.
+// privilegeModel is the result of checking a capability's privileges.
 type privilegeModel struct {
 	State    string   `tfsdk:"state"`
 	Missing  []string `tfsdk:"missing"`
 	Inferred []string `tfsdk:"inferred"`
 }
 
-// condition is one thing that was checked.
+// condition is the result of one check.
 type condition struct {
 	Type    string `tfsdk:"type"`
 	Subject string `tfsdk:"subject"`
@@ -71,7 +71,7 @@ type condition struct {
 	Reason  string `tfsdk:"reason"`
 }
 
-// The status of a condition.
+// The statuses of a condition.
 const (
 	unmet   = "unmet"
 	unknown = "unknown"
@@ -90,7 +90,7 @@ var (
 	}}
 )
 
-// forget makes unknown what the next look finds.
+// forget marks the results of the next check as unknown.
 func (m *model) forget() {
 	m.Identity, m.Version, m.AnsweringNode = types.StringUnknown(), types.StringUnknown(), types.StringUnknown()
 	m.Nodes, m.Privileges = types.MapUnknown(nodeType), types.MapUnknown(privilegeType)
@@ -98,7 +98,7 @@ func (m *model) forget() {
 	m.Ready = types.BoolUnknown()
 }
 
-// into writes what was found.
+// into writes the results to m.
 func (a *assessment) into(ctx context.Context, m *model) {
 	order := []string{unmet, unknown, met}
 	slices.SortStableFunc(a.conditions, func(x, y condition) int {
@@ -116,12 +116,12 @@ func (a *assessment) into(ctx context.Context, m *model) {
 	m.Conditions = value(types.ListValueFrom(ctx, conditionType, a.conditions))(a)
 }
 
-// unmet are the conditions that are not met.
+// unmet returns the unmet conditions.
 func (a *assessment) unmet() []condition {
 	return slices.DeleteFunc(slices.Clone(a.conditions), func(c condition) bool { return c.Status != unmet })
 }
 
-// reasons tells all that is not as declared.
+// reasons formats all unmet conditions for an error's detail.
 func (a *assessment) reasons() string {
 	var lines []string
 	for _, c := range a.unmet() {

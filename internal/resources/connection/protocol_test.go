@@ -14,7 +14,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// newLab is a lab whose provider puts guests into a pool that is not there.
+// newLab returns a lab whose provider defaults to a pool that does not exist yet.
 func newLab(t *testing.T, options pvelab.Options) *protocol.Lab {
 	t.Helper()
 	options.Speed = 500
@@ -23,7 +23,7 @@ func newLab(t *testing.T, options pvelab.Options) *protocol.Lab {
 	})
 }
 
-// declared is a connection that is ready, with what else is declared.
+// declared returns the configuration of a ready connection, with additional attributes.
 func declared(attributes protocol.Object) protocol.Object {
 	config := protocol.Object{"pool": "fresh", "capabilities": []any{"vm.create"}, "templates": []any{9000}}
 	maps.Copy(config, attributes)
@@ -43,8 +43,8 @@ func pools(t *testing.T, lab *protocol.Lab) string {
 	return fmt.Sprint(found)
 }
 
-// TestCourse: the pool is made once and stays, what is found is in the state, and
-// what goes wrong later shows in the next plan.
+// TestCourse checks that the pool is created once and kept, that the results are in the state, and
+// that a later problem shows in the next plan.
 func TestCourse(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, pvelab.Options{})
@@ -93,8 +93,8 @@ func TestCourse(t *testing.T) {
 	}
 }
 
-// TestNotReady: a connection that is not ready is no resource, unless that is not
-// required; then nothing is left to do either.
+// TestNotReady checks that a connection that is not ready is not created. With require_ready =
+// false it is, and the next plan is empty.
 func TestNotReady(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, pvelab.Options{})
@@ -116,8 +116,8 @@ func TestNotReady(t *testing.T) {
 	}
 }
 
-// TestAnotherCluster: behind the endpoint of a known cluster answers another one;
-// nothing is made there, and nothing of it comes into the state.
+// TestAnotherCluster points the endpoint of a known cluster at another one. Nothing is created
+// there, and nothing from it enters the state.
 func TestAnotherCluster(t *testing.T) {
 	t.Parallel()
 	cluster, alone := newLab(t, pvelab.Options{}), newLab(t, pvelab.Options{Standalone: true})
@@ -150,7 +150,8 @@ func TestAnotherCluster(t *testing.T) {
 	}
 }
 
-// TestPoolOfNobody is warned of: guests go into the provider's.
+// TestPoolOfNobody checks the warning for a pool other than the provider's, which is where guests
+// go.
 func TestPoolOfNobody(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, pvelab.Options{})
@@ -167,8 +168,8 @@ func TestPoolOfNobody(t *testing.T) {
 	}
 }
 
-// TestNoAnswer: what is part of every connection and cannot be read fails it; what
-// one node does not tell is a condition that is unknown, and fails nothing.
+// TestNoAnswer checks that a failed cluster-wide read is an error, while a failed read of one node
+// only makes a condition unknown.
 func TestNoAnswer(t *testing.T) {
 	t.Parallel()
 	for path, says := range map[string]string{

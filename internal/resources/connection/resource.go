@@ -1,5 +1,5 @@
-// Package connection is proxmox_connection, what a configuration expects of the
-// cluster that it works on.
+// Package connection implements proxmox_connection, which checks a configuration's prerequisites on
+// the cluster.
 package connection
 
 import (
@@ -44,8 +44,8 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if !plan.Pool.Equal(state.Pool) {
 		r.warnPool(plan, &resp.Diagnostics)
 	}
-	// States hold the default as true or as null, and neither is a change: a default in the
-	// schema would plan an update of the null.
+	// A state may store the default as true or as null, and neither is a change. A default in the
+	// schema would plan an update for null.
 	var configured types.Bool
 	resp.Diagnostics.Append(req.Config.GetAttribute(ctx, path.Root("require_ready"), &configured)...)
 	if configured.IsNull() && !plan.requiresReady() {
@@ -58,7 +58,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, &plan)...)
 }
 
-// warnPool warns of a pool that nobody uses.
+// warnPool warns if the pool is not the one that the provider uses.
 func (r *Resource) warnPool(plan model, diags *diag.Diagnostics) {
 	pool := plan.Pool.ValueString()
 	if pool == "" || !r.Ready() || r.Data.Defaults.Pool == pool {
@@ -68,7 +68,7 @@ func (r *Resource) warnPool(plan model, diags *diag.Diagnostics) {
 		fmt.Sprintf("The provider creates guests and reserves VMIDs in defaults.pool, which is %q, not %q.", r.Data.Defaults.Pool, pool))
 }
 
-// Create looks at the cluster, and makes the pool.
+// Create creates the pool and checks the cluster.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	plan := tfbase.Get[model](ctx, req.Plan, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
@@ -82,7 +82,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	}
 }
 
-// Update looks again.
+// Update repeats the checks.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	plan := tfbase.Get[model](ctx, req.Plan, &resp.Diagnostics)
 	state := tfbase.Get[model](ctx, req.State, &resp.Diagnostics)
@@ -97,9 +97,9 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	}
 }
 
-// establish makes the pool and fills in what is found. It is an error that
-// another cluster answers than the one declared, or the one known until now,
-// and, unless it is not required, that something is not as declared.
+// establish creates the pool, runs the checks and stores the results in plan. It fails if the
+// cluster is not the declared or previously known one, or if a condition is unmet and require_ready
+// is true.
 func (r *Resource) establish(ctx context.Context, plan *model, known string, diags *diag.Diagnostics) {
 	client := r.Client(diags)
 	if diags.HasError() {
@@ -122,7 +122,7 @@ func (r *Resource) establish(ctx context.Context, plan *model, known string, dia
 	}
 }
 
-// Read looks at what there is now.
+// Read repeats the checks without creating the pool.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	state, client := tfbase.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
 	if client == nil {
@@ -148,11 +148,11 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
 
-// Delete forgets the connection. The pool stays: it remembers which ids were
-// given out, and guests may be in it.
+// Delete only removes the connection from the state. The pool stays, because it records the used
+// VMIDs and may contain guests.
 func (r *Resource) Delete(context.Context, resource.DeleteRequest, *resource.DeleteResponse) {}
 
-// ImportState takes the cluster's identity.
+// ImportState imports by the cluster's identity.
 func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	resource.ImportStatePassthroughID(ctx, path.Root("cluster"), req, resp)
 	resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root("require_ready"), true)...)
@@ -165,10 +165,10 @@ func (r *Resource) timeouts() tfbase.Timeouts {
 	return r.Data.Timeouts
 }
 
-// clusterOf names a cluster for a human.
+// clusterOf describes a cluster for messages.
 func clusterOf(status proxmox.ClusterStatus) string {
 	if status.Name == "" {
-		return "the node " + status.Identity() + ", which is in no cluster"
+		return "the node " + status.Identity() + ", which is not in a cluster"
 	}
 	return fmt.Sprintf("the cluster %q", status.Name)
 }

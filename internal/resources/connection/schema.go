@@ -17,7 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// contents are the kinds of content that PVE's storages know.
+// contents are PVE's storage content types.
 var contents = []string{"images", "rootdir", "iso", "vztmpl", "import", "snippets", "backup"}
 
 // Schema describes the resource.
@@ -33,7 +33,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 	}
 }
 
-// declared are the attributes that say what is expected.
+// declared returns the attributes that declare the requirements.
 func declared() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"cluster": schema.StringAttribute{
@@ -80,13 +80,13 @@ func declared() map[string]schema.Attribute {
 			MarkdownDescription: "VMIDs that must be VM templates, outside the provider's `vmid_range`.",
 		},
 		"require_ready": schema.BoolAttribute{
-			Optional: true, Computed: true, // ModifyPlan has the default.
+			Optional: true, Computed: true, // ModifyPlan sets the default.
 			MarkdownDescription: "Whether the apply fails if a condition is unmet. With `false`, it is only reported. Defaults to `true`.",
 		},
 	}
 }
 
-// found are the attributes that say what there is.
+// found returns the computed attributes with the results.
 func found() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"identity":       computed.String("The cluster's name, or `standalone:<node>`. Null when the token may not read it."),
