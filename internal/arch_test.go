@@ -1,4 +1,4 @@
-// Package internal_test holds the rules of the source tree itself.
+// Package internal_test enforces the rules of the source tree.
 package internal_test
 
 import (
@@ -26,10 +26,10 @@ const (
 	maxFiles = 40
 )
 
-// arrows lists, for each layer, the layers that its code may import. A layer
-// is a folder of internal/; "main" is the plugin's own package and "cmd" the
-// programs beside it. What may import the client may import besideClient, but not
-// wire: its calls know no ownership. All but the lab may import textfile.
+// arrows lists, for each layer, the layers that its code may import. A layer is a directory of
+// internal/. "main" is the plugin's own package and "cmd" the other programs. A layer that may
+// import the client may also import besideClient, but not wire, whose calls do not check ownership.
+// Every layer but the lab may import textfile.
 var arrows = map[string][]string{
 	"main":         {"provider", "statefile"},
 	"cmd":          {"pvelab"},
@@ -68,11 +68,11 @@ var arrows = map[string][]string{
 // besideClient are the parts of the client that its users may import too.
 var besideClient = []string{"apierrors", "codec", "guestconfig", "limiter"}
 
-// withoutTerraform are the layers that know no Terraform.
+// withoutTerraform are the layers that must not depend on Terraform.
 var withoutTerraform = []string{"lifecycle", "fencing", "privileges", "proxmox", "wire", "apierrors", "codec", "guestconfig", "limiter", "seed", "textfile", "pvelab", "cmd"}
 
-// strictInTests are the layers whose tests obey the arrows too. A lab whose
-// tests know the client could share its misunderstandings.
+// strictInTests are the layers whose tests must obey the arrows too. If the lab's tests used the
+// client, both could share a mistake.
 var strictInTests = []string{"pvelab", "cmd"}
 
 func TestImportArrows(t *testing.T) {
@@ -122,7 +122,7 @@ func checkImport(t *testing.T, file, layer, imported string, allowed []string) {
 	}
 }
 
-// TestPackagesAreSmall counts the files beside the tests. The lab gets one by subject.
+// TestPackagesAreSmall limits the number of non-test files in a package. The lab is exempt.
 func TestPackagesAreSmall(t *testing.T) {
 	t.Parallel()
 
@@ -153,8 +153,7 @@ func TestFilesAreShort(t *testing.T) {
 	}
 }
 
-// TestSourceAddress holds every configuration shown to users against the one
-// place that names the provider.
+// TestSourceAddress checks every configuration shown to users against provider.Address.
 func TestSourceAddress(t *testing.T) {
 	t.Parallel()
 
@@ -168,7 +167,7 @@ func TestSourceAddress(t *testing.T) {
 				continue
 			}
 			seen++
-			// A migration guide also names the provider that it comes from.
+			// A migration guide also names the provider being migrated from.
 			owner, _, _ := strings.Cut(match[1], "/")
 			if match[1] != want && path.Base(file) != "coming-from-"+strings.ToLower(owner)+".md" {
 				t.Errorf("%s: source %q, but the provider is %q", file, match[1], want)
@@ -180,8 +179,8 @@ func TestSourceAddress(t *testing.T) {
 	}
 }
 
-// TestOnePlaceMakesPaths holds that no call of the client goes where a name's own text
-// leads it: paths are checked where they are made.
+// TestOnePlaceMakesPaths checks that the client builds paths in only one place, which validates
+// them, so that a crafted name cannot redirect a call.
 func TestOnePlaceMakesPaths(t *testing.T) {
 	t.Parallel()
 
@@ -206,7 +205,7 @@ func TestOnePlaceMakesPaths(t *testing.T) {
 	}
 }
 
-// TestActionsArePinned holds that no workflow runs what the owner of a tag may replace.
+// TestActionsArePinned checks that workflows pin actions to commits, because a tag can be moved.
 func TestActionsArePinned(t *testing.T) {
 	t.Parallel()
 
@@ -229,8 +228,8 @@ var (
 	sourceAddress = regexp.MustCompile(`source\s*=\s*"([^"]*/proxmox)"`)
 )
 
-// layerOf returns the layer of a folder given relative to the module's root. The folders
-// in the client's are layers of their own.
+// layerOf returns the layer of a directory relative to the module root. The client's subdirectories
+// are separate layers.
 func layerOf(dir string) string {
 	parts := strings.Split(dir, "/")
 	switch {
@@ -245,7 +244,7 @@ func layerOf(dir string) string {
 	}
 }
 
-// kindOf returns the folder of a resource, such as internal/resources/vm.
+// kindOf returns the directory of a resource, such as internal/resources/vm.
 func kindOf(dir string) string {
 	parts := strings.Split(dir, "/")
 	return path.Join(parts[:min(3, len(parts))]...)
@@ -256,8 +255,8 @@ func goFiles(t *testing.T) []string {
 	return filesMatching(t, regexp.MustCompile(`\.go$`))
 }
 
-// filesMatching returns the module's files, relative to its root, leaving out
-// hidden folders and those that hold modules of their own.
+// filesMatching returns the module's matching files, relative to its root. It skips hidden
+// directories and nested modules.
 func filesMatching(t *testing.T, name *regexp.Regexp) []string {
 	t.Helper()
 

@@ -14,7 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 )
 
-// byHand makes what has the names that the script uses, without its mark.
+// byHand creates objects with the names that the script uses, but without its marker.
 func (n *node) byHand(t *testing.T) {
 	t.Helper()
 
@@ -36,7 +36,7 @@ func (n *node) byHand(t *testing.T) {
 	}
 }
 
-// names lists what there is at a path.
+// names lists the objects at an API path.
 func (n *node) names(t *testing.T, path, key string) []string {
 	t.Helper()
 
@@ -53,8 +53,7 @@ func (n *node) names(t *testing.T, path, key string) []string {
 	return found
 }
 
-// TestBootstrapLeavesOthers: uninstall removes what the script made and names
-// what it leaves.
+// uninstall removes what the script created, and lists what it leaves.
 func TestBootstrapLeavesOthers(t *testing.T) {
 	t.Parallel()
 
@@ -95,8 +94,7 @@ func TestBootstrapLeavesOthers(t *testing.T) {
 	}
 }
 
-// TestBootstrapChangesNothingOfOthers: a role, a token and a file that have the
-// names which the script uses stop it.
+// The script stops if an unmanaged role, token or file has a name that it uses.
 func TestBootstrapChangesNothingOfOthers(t *testing.T) {
 	t.Parallel()
 
@@ -135,8 +133,8 @@ func TestBootstrapChangesNothingOfOthers(t *testing.T) {
 	}
 }
 
-// TestBootstrapForgets: what was removed and made again by hand is no longer the
-// script's, nor is a user that got a token by hand.
+// The script no longer manages an object that was recreated manually, or a user with a manually
+// added token.
 func TestBootstrapForgets(t *testing.T) {
 	t.Parallel()
 
@@ -161,7 +159,7 @@ func TestBootstrapForgets(t *testing.T) {
 	}
 }
 
-// TestBootstrapCertificateOfOthers is replaced on request only, and kept.
+// An unmanaged certificate is replaced only on request, and a copy is kept.
 func TestBootstrapCertificateOfOthers(t *testing.T) {
 	t.Parallel()
 
@@ -169,7 +167,7 @@ func TestBootstrapCertificateOfOthers(t *testing.T) {
 		t.Skip("openssl is not installed")
 	}
 	n := newNode(t, "9.2")
-	// The CA's own certificate is nobody's for this node: it has no names.
+	// The CA's own certificate has no names, so it cannot be a valid one for this node.
 	others, key, own := content(t, n.path("pve/pve-root-ca.pem")), []byte("the key of others"), n.path("pve/nodes/pve1")
 	write(t, own, "pveproxy-ssl.pem", others)
 	write(t, own, "pveproxy-ssl.key", key)
@@ -201,7 +199,7 @@ func TestBootstrapCertificateOfOthers(t *testing.T) {
 			t.Errorf("%s is not what was there, or others may read it: %v", saved[i], err)
 		}
 	}
-	// What the script made it replaces unasked, and saves nothing.
+	// The script replaces its own certificate without FORCE_CERT, and keeps no copy.
 	if _, changes := n.run(t, []string{"EXTRA_SAN_DNS=pve.example.org"}, "cert"); len(changes) != 1 || len(n.saved(t)) != 2 {
 		t.Errorf("changes %v, saved %v", changes, n.saved(t))
 	}
@@ -218,7 +216,7 @@ func (n *node) saved(t *testing.T) []string {
 	return found
 }
 
-// TestBootstrapWritesThroughNoLink: the folder may be one where others write too.
+// The script does not follow symlinks, because others may have write access to the directory.
 func TestBootstrapWritesThroughNoLink(t *testing.T) {
 	t.Parallel()
 

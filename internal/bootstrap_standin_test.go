@@ -15,8 +15,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 )
 
-// The commands of a Proxmox VE node are played by this test's own program,
-// under their names: they make the same API calls, on the lab.
+// standInCommands are the node commands that the test binary imitates when run under their names.
+// They send the same API calls to the lab.
 var standInCommands = []string{"pveum", "pvesm", "pvesh", "qm", "pveversion", "pvenode"}
 
 // The environment of the stand-ins.
@@ -28,7 +28,7 @@ const (
 	standInVersion  = "STANDIN_VERSION"
 )
 
-// standIn plays a command, if this process was started as one.
+// standIn imitates a command, if this process was started under its name.
 func standIn() {
 	name := filepath.Base(os.Args[0])
 	if os.Getenv(standInLab) == "" || !slices.Contains(standInCommands, name) {
@@ -63,7 +63,7 @@ func playCommand(name string, args []string) error {
 	return call.make(params)
 }
 
-// record writes a change into the log.
+// record appends a change to the log.
 func record(name string, args []string) error {
 	log, err := os.OpenFile(os.Getenv(standInLog), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -73,11 +73,10 @@ func record(name string, args []string) error {
 	return errors.Join(err, log.Close())
 }
 
-// apiCall is what a command does.
+// apiCall is the API call that a command sends.
 type apiCall struct{ method, path string }
 
-// translate finds the call of a command. What the command takes as words goes
-// into the parameters.
+// translate returns a command's API call, and adds its positional arguments to params.
 func translate(name string, words []string, params byhand.Params) (apiCall, bool) {
 	command := name + " " + strings.Join(words[:min(2, len(words))], " ")
 	last := words[len(words)-1]
@@ -147,7 +146,7 @@ func rootHand(ctx context.Context) (*byhand.Hand, error) {
 	return byhand.Login(ctx, os.Getenv(standInLab), "root@pam", os.Getenv(standInPassword), ca)
 }
 
-// pvesh reads only: the script makes its changes with the other commands.
+// pvesh supports only reads, because the script uses the other commands for changes.
 func pvesh(args []string) error {
 	words, params := arguments(args)
 	if len(words) != 2 || words[0] != "get" {
@@ -176,7 +175,7 @@ func pvenode(args []string) error {
 	return fmt.Errorf("pvenode: the stand-in knows no %v", words)
 }
 
-// arguments splits words from "--name value".
+// arguments separates positional arguments from "--name value" options.
 func arguments(args []string) (words []string, params byhand.Params) {
 	params = byhand.Params{}
 	for i := 0; i < len(args); i++ {
@@ -191,7 +190,7 @@ func arguments(args []string) (words []string, params byhand.Params) {
 	return words, params
 }
 
-// hand makes calls as root.
+// hand returns a client that is logged in as root.
 func (n *node) hand(t *testing.T) *byhand.Hand {
 	t.Helper()
 

@@ -30,7 +30,7 @@ import (
 
 const bootstrapScript = "../scripts/bootstrap-proxmox-host.sh"
 
-// TestShellcheck runs where shellcheck is installed.
+// TestShellcheck runs only if shellcheck is installed.
 func TestShellcheck(t *testing.T) {
 	t.Parallel()
 
@@ -44,8 +44,8 @@ func TestShellcheck(t *testing.T) {
 	}
 }
 
-// node is a lab's node with the commands of a Proxmox VE node, which act on the
-// lab and record what they change.
+// node is a lab node with stand-ins for Proxmox VE's commands, which act on the lab and record
+// their changes.
 type node struct {
 	lab *pvelab.Lab
 	dir string
@@ -89,7 +89,7 @@ func newNode(t *testing.T, version string) *node {
 
 func (n *node) path(name string) string { return filepath.Join(n.dir, name) }
 
-// write makes a folder, and a file in it unless the name is empty.
+// write creates a directory, and a file in it unless name is empty.
 func write(t *testing.T, dir, name string, content []byte) {
 	t.Helper()
 
@@ -104,7 +104,7 @@ func write(t *testing.T, dir, name string, content []byte) {
 	}
 }
 
-// certificateAuthority is the node's own, as PVE makes one.
+// certificateAuthority creates the node's CA, as PVE does.
 func (n *node) certificateAuthority(t *testing.T) {
 	t.Helper()
 
@@ -128,7 +128,7 @@ func (n *node) certificateAuthority(t *testing.T) {
 	write(t, n.path("pve/priv"), "pve-root-ca.key", pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}))
 }
 
-// run runs the script and returns what it printed, and the changes it made.
+// run runs the script and returns its output and the changes it made.
 func (n *node) run(t *testing.T, env []string, args ...string) (output string, changes []string) {
 	t.Helper()
 
@@ -139,7 +139,7 @@ func (n *node) run(t *testing.T, env []string, args ...string) (output string, c
 	return output, changes
 }
 
-// try is run where the script may fail.
+// try is like run, but the script may fail.
 func (n *node) try(t *testing.T, env []string, args ...string) (output string, changes []string, failure error) {
 	t.Helper()
 
@@ -179,7 +179,7 @@ func TestBootstrap(t *testing.T) {
 	})
 }
 
-// dryRun prints and changes nothing.
+// dryRun checks that --dry-run only prints and changes nothing.
 func (n *node) dryRun(t *testing.T) {
 	t.Helper()
 
@@ -241,7 +241,7 @@ func content(t *testing.T, file string) []byte {
 	return content
 }
 
-// secondRun finds everything as it should be.
+// secondRun checks that a second run finds nothing to change.
 func (n *node) secondRun(t *testing.T) {
 	t.Helper()
 
@@ -252,8 +252,8 @@ func (n *node) secondRun(t *testing.T) {
 	}
 }
 
-// tokenWorks: the token can do what the table says the provider needs, and no
-// more than that on what is not the pool's.
+// tokenWorks checks that the token has the privileges that the table lists for the provider, and no
+// more than those outside the pool.
 func (n *node) tokenWorks(t *testing.T, version string) {
 	t.Helper()
 
@@ -291,7 +291,7 @@ func (n *node) tokenWorks(t *testing.T, version string) {
 	}
 }
 
-// neededOnly: what the token holds on the pool is in the table.
+// neededOnly checks that each of the token's privileges on the pool is in the table.
 func (n *node) neededOnly(t *testing.T, held proxmox.Permissions, version proxmox.Version) {
 	t.Helper()
 
@@ -310,7 +310,7 @@ func (n *node) neededOnly(t *testing.T, held proxmox.Permissions, version proxmo
 	}
 }
 
-// client uses the token that was written.
+// client returns a client with the token that the script wrote.
 func (n *node) client(t *testing.T) *proxmox.Client {
 	t.Helper()
 
@@ -327,7 +327,7 @@ func (n *node) client(t *testing.T) *proxmox.Client {
 	return client
 }
 
-// reissue gives the token another secret, as a file to source.
+// reissue gives the token a new secret, written to a file for the shell to source.
 func (n *node) reissue(t *testing.T) {
 	t.Helper()
 
@@ -347,7 +347,7 @@ func (n *node) reissue(t *testing.T) {
 	}
 }
 
-// uninstall leaves what is not the script's, and guests.
+// uninstall checks that guests and unmanaged objects are kept.
 func (n *node) uninstall(t *testing.T) {
 	t.Helper()
 

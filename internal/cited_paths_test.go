@@ -9,8 +9,8 @@ import (
 // citedPath is a path between backticks, without a placeholder such as <name>.
 var citedPath = regexp.MustCompile("`([a-z][a-z_]*/[A-Za-z_*./-]*)`")
 
-// TestContributorDocsCiteExistingPaths checks the paths in the two pages that lead through the
-// tree. A path starts at the root or in internal/.
+// TestContributorDocsCiteExistingPaths checks the paths in the two pages that describe the source
+// tree. A path is relative to the root or to internal/.
 func TestContributorDocsCiteExistingPaths(t *testing.T) {
 	t.Parallel()
 

@@ -18,11 +18,11 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestAccExampleModules runs the tests that example modules bring, on the lab.
+// TestAccExampleModules runs the example modules' own tests against the lab.
 func TestAccExampleModules(t *testing.T) {
 	t.Parallel()
 
-	acctest.NeedLab(t, "two clusters and a token of few rights have to be had")
+	acctest.NeedLab(t, "the modules need two clusters and a least-privilege token")
 	tests := filesMatching(t, regexp.MustCompile(`\.tftest\.hcl$`))
 	if len(tests) == 0 {
 		t.Fatal("no example has tests")
@@ -59,7 +59,7 @@ func TestAccExampleModules(t *testing.T) {
 	}
 }
 
-// environment is what a module's tests take the lab from.
+// environment returns the variables that point a module's tests at the lab.
 func environment(t *testing.T, target *acctest.Target, module string) map[string]string {
 	t.Helper()
 	env := map[string]string{
@@ -68,7 +68,7 @@ func environment(t *testing.T, target *acctest.Target, module string) map[string
 	}
 	switch module {
 	case "talos", "flatcar":
-		disk := "QFI\xfb" + strings.Repeat("\x00", 20) + "\x00\x00\x00\x00\x40\x00\x00\x00" // The head of a qcow2 of 1 GiB.
+		disk := "QFI\xfb" + strings.Repeat("\x00", 20) + "\x00\x00\x00\x00\x40\x00\x00\x00" // The header of a 1 GiB qcow2 image.
 		name := "disk"
 		if module == "talos" {
 			var packed strings.Builder

@@ -19,12 +19,11 @@ func TestMain(m *testing.M) {
 	acctest.Main(m)
 }
 
-// needsActions are the examples that only a CLI which knows actions, queries and
-// imports by identity can read; internal/docgen looks at them, too.
+// needsActions matches the examples that need a CLI with actions, queries and import by identity.
+// internal/docgen checks them too.
 var needsActions = regexp.MustCompile(`/actions/|/import-by-identity\.tf$|\.tfquery\.hcl$`)
 
-// TestAccExamplesAreValid holds every example that users are shown against the
-// schema.
+// TestAccExamplesAreValid validates every example against the schema.
 func TestAccExamplesAreValid(t *testing.T) {
 	t.Parallel()
 
@@ -48,7 +47,7 @@ func TestAccExamplesAreValid(t *testing.T) {
 			acctest.Must(t, workspace.Write(configuration))
 			acctest.MustRun(t, workspace, validate...)
 
-			// Formatting is judged on the file as it is shown.
+			// Formatting is checked on the file as users see it.
 			_, ending, _ := strings.Cut(filepath.Base(file), ".")
 			example := "example." + ending
 			acctest.Must(t, os.WriteFile(filepath.Join(workspace.Dir(), example), read(t, file), 0o600))
@@ -57,16 +56,15 @@ func TestAccExamplesAreValid(t *testing.T) {
 	}
 }
 
-// TestAccGuidesAreValid holds what the guides show as configurations against the
-// schema, those of one guide together. Blocks that this CLI does not know are looked
-// at by internal/docgen.
+// TestAccGuidesAreValid validates each guide's configurations, taken together, against the schema.
+// internal/docgen checks the blocks that this CLI does not support.
 func TestAccGuidesAreValid(t *testing.T) {
 	t.Parallel()
 
 	target := acctest.New(t)
 	for _, file := range filesMatching(t, regexp.MustCompile(`\.md$`)) {
 		if filepath.Dir(file) != "templates/guides" || filepath.Base(file) == filepath.Base(firstVMGuide) {
-			continue // What the first guide shows is applied, see TestAccFirstVM.
+			continue // TestAccFirstVM applies the configurations of the first guide.
 		}
 		t.Run(file, func(t *testing.T) {
 			t.Parallel()
@@ -95,8 +93,8 @@ const requiresProvider = `terraform {
 }
 `
 
-// shownIn are the configurations that a guide shows, but for what a CLI without
-// actions does not know, and for list blocks, which no configuration has.
+// shownIn returns a guide's configurations. It omits list blocks, which do not belong in a
+// configuration, and, unless actions is set, the blocks that need a CLI with actions.
 func shownIn(t *testing.T, file string, actions bool) string {
 	t.Helper()
 
@@ -119,7 +117,7 @@ func shownIn(t *testing.T, file string, actions bool) string {
 	return all.String()
 }
 
-// isNewer reports whether only a CLI that knows actions knows the block.
+// isNewer reports whether the block needs a CLI that supports actions.
 func isNewer(block *hclsyntax.Block) bool {
 	_, byIdentity := block.Body.Attributes["identity"]
 	triggers := slices.ContainsFunc(block.Body.Blocks, func(inner *hclsyntax.Block) bool {

@@ -16,12 +16,12 @@ const firstVMGuide = "../templates/guides/first-vm.md"
 
 var terraformBlock = regexp.MustCompile("(?s)```terraform\n(.*?)```")
 
-// TestAccFirstVM follows the guide: the script on a bare node, its files, the
-// configuration as it is shown, and apply.
+// TestAccFirstVM follows the guide: it runs the script on a fresh node, and applies the guide's
+// configuration with the script's files.
 func TestAccFirstVM(t *testing.T) {
 	t.Parallel()
 
-	target := acctest.OnlyLab(t, "the script runs on a node that is played")
+	target := acctest.OnlyLab(t, "the script runs on a simulated node")
 	blocks := terraformBlock.FindAllStringSubmatch(string(content(t, firstVMGuide)), -1)
 	if len(blocks) != 2 {
 		t.Fatalf("the guide shows %d configurations, not 2", len(blocks))
@@ -34,7 +34,7 @@ func TestAccFirstVM(t *testing.T) {
 	workspace := target.Workspace(t)
 	for name, file := range map[string][]byte{
 		"proxmox.auto.tfvars": []byte(n.file(t, "proxmox.auto.tfvars")),
-		// The lab's certificate is not the one that the script made.
+		// The lab does not serve the certificate that the script created.
 		"proxmox-ca.pem": n.lab.CAPEM(),
 	} {
 		acctest.Must(t, os.WriteFile(filepath.Join(workspace.Dir(), name), file, 0o600))
@@ -60,7 +60,7 @@ func TestAccFirstVM(t *testing.T) {
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 }
 
-// unchanged wants a plan that does nothing: an address that shows later is no
+// unchanged checks that the plan changes no resource. An IP address that appears later is not a
 // change.
 func unchanged(t *testing.T, workspace *cli.Workspace) {
 	t.Helper()

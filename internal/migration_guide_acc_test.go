@@ -9,8 +9,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 )
 
-// TestAccMigrationGuide follows the guides for those who come from another provider
-// with a running VM that nobody marked: it is taken over as it is, and let go again.
+// TestAccMigrationGuide follows the guides for migrating from another provider. A running VM
+// without a marker is adopted unchanged, and then released again.
 func TestAccMigrationGuide(t *testing.T) {
 	t.Parallel()
 

@@ -21,8 +21,9 @@ var (
 	echoedByOpenTofu  = regexp.MustCompile(`Resource type "(\w+)" returned an actual value for the write-only attribute "\.(?:(\w+)\.)?(\w+)"`)
 )
 
-// TestAccMockProvider applies the example of every resource in `terraform test` with the
-// mock_provider of the guide on testing modules. They are modules of one configuration, so the CLI runs once.
+// TestAccMockProvider applies every resource's example in `terraform test`, with the mock_provider
+// from the guide on testing modules. The examples are modules of one configuration, so the CLI runs
+// once.
 func TestAccMockProvider(t *testing.T) {
 	t.Parallel()
 
@@ -52,8 +53,8 @@ func TestAccMockProvider(t *testing.T) {
 	write(t, workspace.Dir(), "examples.tftest.hcl", []byte(mock+"\nrun \"apply\" {}\n"))
 	acctest.MustRun(t, workspace, "get")
 
-	// OpenTofu prints errors of its cleanup and still counts the run as passed. Before 1.11.6 its
-	// mock returns the write-only values that are configured, and then objects to them.
+	// OpenTofu prints cleanup errors and still counts the run as passed. Before 1.11.6, its mock
+	// returns the configured write-only values and then rejects them.
 	output := acctest.Unwrap(acctest.MustRun(t, workspace, "test"))
 	problems := strings.Count(output, "Error:")
 	for _, match := range echoedByOpenTofu.FindAllStringSubmatch(output, -1) {

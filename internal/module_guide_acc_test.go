@@ -11,8 +11,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 )
 
-// TestAccModuleGuide follows the guide on testing modules: its module and its test,
-// as they are shown, with the variables that the lab prints.
+// TestAccModuleGuide runs the module and the test from the guide on testing modules, with the
+// variables that the lab prints.
 func TestAccModuleGuide(t *testing.T) {
 	t.Parallel()
 
@@ -22,7 +22,7 @@ func TestAccModuleGuide(t *testing.T) {
 	if len(modules) != 2 || len(tests) != 2 {
 		t.Fatalf("the guide shows %d configurations and %d tests", len(modules), len(tests))
 	}
-	target := acctest.OnlyLab(t, "it is about the variables that the lab prints")
+	target := acctest.OnlyLab(t, "it uses the variables that the lab prints")
 	workspace := target.Workspace(t)
 	ca := filepath.Join(workspace.Dir(), "ca.pem")
 	write(t, workspace.Dir(), "ca.pem", target.Lab.CAPEM())

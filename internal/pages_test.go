@@ -12,11 +12,11 @@ import (
 	"testing"
 )
 
-// quoted is what the troubleshooting guide says that the provider prints.
+// quoted matches the provider's messages that the troubleshooting guide quotes.
 var quoted = regexp.MustCompile(`"([^"\n]+)"`)
 
-// TestQuotedMessagesExist holds the troubleshooting guide against the texts in the
-// code: what stands in quotation marks in a first column is printed somewhere.
+// TestQuotedMessagesExist checks that each message quoted in a first column of the troubleshooting
+// guide appears in the code.
 func TestQuotedMessagesExist(t *testing.T) {
 	t.Parallel()
 
@@ -42,8 +42,7 @@ func TestQuotedMessagesExist(t *testing.T) {
 	}
 }
 
-// texts are all texts in the code, one a line; what is put together of literals is
-// one text.
+// texts returns all strings in the code, one per line. Concatenated literals count as one string.
 func texts(t *testing.T) string {
 	t.Helper()
 
@@ -69,7 +68,7 @@ func texts(t *testing.T) string {
 	return all.String()
 }
 
-// literal is a text of literals, with "…" for what is no literal.
+// literal joins the literals of an expression, with "…" for anything else.
 func literal(e ast.Expr) string {
 	switch e := e.(type) {
 	case *ast.BasicLit:
@@ -86,14 +85,14 @@ func literal(e ast.Expr) string {
 
 var link = regexp.MustCompile(`\]\(([^)#:\s]+)(?:#[^)]*)?\)`)
 
-// TestLinksLead holds that what a page links to exists.
+// TestLinksLead checks that the targets of a page's links exist.
 func TestLinksLead(t *testing.T) {
 	t.Parallel()
 
-	// Templates of generated pages are not looked at: the pages are.
+	// Generated pages are checked instead of their templates.
 	for _, file := range filesMatching(t, regexp.MustCompile(`\.md$`)) {
 		for _, match := range link.FindAllStringSubmatch(string(read(t, file)), -1) {
-			// What is written under templates/ is read under docs/.
+			// Pages under templates/ are published under docs/.
 			folder := strings.Replace(filepath.Dir(file), "templates", "docs", 1)
 			if _, err := os.Stat(filepath.Join(root, folder, match[1])); err != nil {
 				t.Errorf("%s links to %s: %s", file, match[1], err)

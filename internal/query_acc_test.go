@@ -16,7 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/cli"
 )
 
-// inventory is one of each kind that can be listed, and a VM more.
+// inventory has one resource of each listable kind, and a second VM.
 const inventory = `
 resource "proxmox_vm" "web" {
   name     = "web"
@@ -60,7 +60,7 @@ resource "proxmox_firewall" "group" {
 }
 `
 
-// everything lists all that there is of ours.
+// everything lists all managed resources.
 const everything = `
 list "proxmox_vm" "all" {
   provider = proxmox
@@ -111,9 +111,9 @@ list "proxmox_firewall" "guests" {
 }
 `
 
-// TestAccQuery finds what is ours and nothing else, generates configuration for it
-// and takes it into an empty state by its identity, where nothing is left to do but
-// what is changed in that configuration.
+// TestAccQuery checks that a query finds exactly the managed resources. It generates their
+// configuration and imports them by identity into an empty state. After that, only edits to the
+// generated configuration may cause changes.
 func TestAccQuery(t *testing.T) {
 	t.Parallel()
 
@@ -149,8 +149,8 @@ func TestAccQuery(t *testing.T) {
 	acctest.MustRun(t, finder, "destroy", "-auto-approve")
 }
 
-// strangers makes guests that are none of ours: one without a marker, a copy of
-// ours with ours, and a template with one of its own.
+// strangers creates unmanaged guests: one without a marker, a copy of a managed guest with its
+// marker, and a template with its own marker.
 func strangers(t *testing.T, target *acctest.Target, ours int) {
 	t.Helper()
 
@@ -163,7 +163,7 @@ func strangers(t *testing.T, target *acctest.Target, ours int) {
 	acctest.Must(t, target.Hand.Task(t.Context(), "POST", fmt.Sprintf("/nodes/%s/qemu/%d/template", target.Node, template), nil))
 }
 
-// identities are those of the resources in a state, by address.
+// identities returns the identities of the resources in a state, by address.
 func identities(t *testing.T, workspace *cli.Workspace) map[string]map[string]any {
 	t.Helper()
 
@@ -181,8 +181,8 @@ func writeQuery(t *testing.T, workspace *cli.Workspace, lists string) {
 	acctest.Must(t, os.WriteFile(filepath.Join(workspace.Dir(), "find.tfquery.hcl"), []byte(lists), 0o600))
 }
 
-// wantFound runs the queries: each finds just what has these identities, and the
-// whole resource only where it is asked for.
+// wantFound runs the queries. Each must find exactly these identities, and return the whole
+// resource only if requested.
 func wantFound(t *testing.T, workspace *cli.Workspace, want map[string][]map[string]any, whole ...string) {
 	t.Helper()
 
@@ -214,8 +214,8 @@ func wantFound(t *testing.T, workspace *cli.Workspace, want map[string][]map[str
 	}
 }
 
-// retag changes the tags in the generated configuration: that alone is written,
-// and none of the defaults that stand there.
+// retag changes the tags in the generated configuration. Only the tags may be written, and none of
+// the generated defaults.
 func retag(t *testing.T, target *acctest.Target, workspace *cli.Workspace, identity map[string]any) {
 	t.Helper()
 
@@ -304,8 +304,8 @@ action "proxmox_fence" "stranger" {
 }
 `
 
-// TestAccActions invokes each action: a plan does nothing, progress and errors are
-// shown, and what a resource triggers follows its change.
+// TestAccActions invokes each action. It checks that a plan has no effect, that progress and errors
+// are shown, and that a triggered action runs after the resource's change.
 func TestAccActions(t *testing.T) {
 	t.Parallel()
 

@@ -8,8 +8,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 )
 
-// TestAccReadme applies the first configuration that the README shows, with what
-// the lab prints, and holds the second one against the schema.
+// TestAccReadme applies the README's first configuration with the variables that the lab prints,
+// and validates the second against the schema.
 func TestAccReadme(t *testing.T) {
 	t.Parallel()
 
@@ -17,7 +17,7 @@ func TestAccReadme(t *testing.T) {
 	if len(shown) != 2 {
 		t.Fatalf("the README shows %d configurations, not 2", len(shown))
 	}
-	target := acctest.OnlyLab(t, "it is about the variables that the lab prints")
+	target := acctest.OnlyLab(t, "it uses the variables that the lab prints")
 	workspace := target.Workspace(t)
 	for name, value := range environment(t, target, "readme") {
 		workspace.Setenv(name, value)

@@ -8,7 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 )
 
-// TestAccReadmePlanIsShort counts the lines that the plan shows of the README's first VM.
+// TestAccReadmePlanIsShort limits the number of plan lines for the README's first VM.
 func TestAccReadmePlanIsShort(t *testing.T) {
 	t.Parallel()
 	const most = 30

@@ -14,11 +14,11 @@ import (
 	"time"
 )
 
-// bare makes calls and nothing else.
+// bare is a minimal client that only sends calls.
 type bare struct {
 	endpoint, token string
 	http            *http.Client
-	// poll is the pause between two questions about a task.
+	// poll is the delay between task polls.
 	poll time.Duration
 }
 
@@ -67,8 +67,7 @@ func (b *bare) call(ctx context.Context, method, path string, form url.Values, d
 	}{Data: data})
 }
 
-// task makes a call and waits for its task, asking as often as the client does
-// at first.
+// task sends a call and waits for its task, polling at the client's initial rate.
 func (b *bare) task(ctx context.Context, method, path string, form url.Values) error {
 	var upid string
 	if err := b.call(ctx, method, path, form, &upid); err != nil {

@@ -19,7 +19,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// BenchmarkVMs goes through the life of 1, 100 and 1,000 VMs, or as many as VMS says.
+// BenchmarkVMs runs the life cycle of 1, 100 and 1,000 VMs, or of the numbers in VMS.
 func BenchmarkVMs(b *testing.B) {
 	for size := range strings.FieldsSeq(cmp.Or(os.Getenv("VMS"), "1 100 1000")) {
 		n, err := strconv.Atoi(size)
@@ -40,7 +40,7 @@ func life(b *testing.B, n int) {
 	b.Run("client_refresh_agent", func(b *testing.B) { d.refresh(b, guests, true) })
 	d.plan(b, "plan_agent", nil)
 	if n > 100 {
-		// The CLI writes its whole state anew for each change: that would be most of the time.
+		// The CLI rewrites its whole state for each change, which would dominate the time.
 		b.Run("client_destroy", func(b *testing.B) { d.destroy(b, guests) })
 		return
 	}
@@ -66,7 +66,7 @@ resource "proxmox_vm" "many" {
 `, n, template, cores, power)
 }
 
-// guests are those in the state.
+// guests returns the guests in the state.
 func (d *driver) guests(b *testing.B) []proxmox.Guest {
 	b.Helper()
 	state, err := d.State()
@@ -81,7 +81,7 @@ func (d *driver) guests(b *testing.B) []proxmox.Guest {
 	return guests
 }
 
-// client is a new one, without anything cached.
+// client returns a new client with an empty cache.
 func (d *driver) client(b *testing.B) *proxmox.Client {
 	b.Helper()
 	id, secret := d.lab.Token("full")
@@ -110,7 +110,7 @@ func (d *driver) refresh(b *testing.B, guests []proxmox.Guest, agent bool) {
 		})(ctx)
 	}, func(ctx context.Context) error {
 		bare := d.bare()
-		// Without the lists nobody knows where a guest is, and whether it runs.
+		// The lists are needed to know each guest's node and power state.
 		lists := errors.Join(bare.get(ctx, "/cluster/resources"), bare.get(ctx, "/nodes/%s/qemu", node))
 		return errors.Join(lists, each(0, d.n, func(ctx context.Context, i int) error {
 			err := bare.get(ctx, "%s/pending", bareVM(guests[i].VMID))
@@ -122,7 +122,7 @@ func (d *driver) refresh(b *testing.B, guests []proxmox.Guest, agent bool) {
 	})
 }
 
-// destroy measures the destruction of running VMs by the client alone.
+// destroy measures how long the client alone takes to destroy running VMs.
 func (d *driver) destroy(b *testing.B, guests []proxmox.Guest) {
 	b.Helper()
 	client, bare := d.client(b), d.bare()
@@ -134,7 +134,7 @@ func (d *driver) destroy(b *testing.B, guests []proxmox.Guest) {
 	}))
 }
 
-// BenchmarkContainers makes a hundred containers, and plans them.
+// BenchmarkContainers creates a hundred containers and plans them.
 func BenchmarkContainers(b *testing.B) {
 	d := newDriver(b, swift, 100, "container")
 	bare := d.bare()
@@ -152,7 +152,7 @@ resource "proxmox_container" "many" {
 	}))
 }
 
-// BenchmarkFirewall makes a list of 200 rules, plans it, and puts one more into its middle.
+// BenchmarkFirewall creates a list of 200 rules, plans it, and inserts one more in the middle.
 func BenchmarkFirewall(b *testing.B) {
 	d := newDriver(b, swift, 1, "list")
 	rules := make([]string, 200)
@@ -178,8 +178,8 @@ resource "proxmox_firewall" "group" {
 	d.apply(b, "insert", group(slices.Insert(rules, 100, `{ direction = "in", action = "DROP", protocol = "udp" }`)), each(0, 1, insert))
 }
 
-// BenchmarkRealPace makes sixty VMs on a lab whose tasks take as long as PVE's. The floor is
-// the lab's own time: the same tasks, with the end of each noticed at once.
+// BenchmarkRealPace creates sixty VMs on a lab whose tasks take as long as PVE's. The floor is the
+// lab's own time: the same tasks, with each one's end detected immediately.
 func BenchmarkRealPace(b *testing.B) {
 	d := newDriver(b, 1, 60, "vm")
 	bare := d.bare()

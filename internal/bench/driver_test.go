@@ -17,28 +17,29 @@ import (
 )
 
 const (
-	// swift makes the lab's tasks so short that what is left is the provider's.
+	// swift makes the lab's tasks so short that the remaining time is the provider's.
 	swift = 1000
-	// parallelism is Terraform's own.
+	// parallelism is Terraform's default.
 	parallelism = 10
-	// node and storage are where the guests are made.
+	// node and storage are where the guests are created.
 	node, storage = "pve1", "shared-nfs"
 	template      = 9000
-	// firstID and lastID bound the ids of the provider's guests; the bare loop's begin at bareID.
+	// firstID and lastID delimit the VMIDs of the provider's guests. Those of the bare loop start
+	// at bareID.
 	firstID, lastID, bareID = 20000, 29999, 30000
 )
 
-// driver is a lab, and a folder in which a CLI runs the provider's own binary against it.
+// driver is a lab, and a directory in which a CLI runs the provider binary against it.
 type driver struct {
 	*cli.Workspace
 	lab   *pvelab.Lab
 	usage string
-	// Figures are reported for one of n units.
+	// Results are reported per unit, of which there are n.
 	n    int
 	unit string
 }
 
-// work is what is measured, or what it is compared with.
+// work is the measured operation or its baseline.
 type work func(ctx context.Context) error
 
 func must(b *testing.B, err error) {
@@ -80,8 +81,7 @@ func newDriver(b *testing.B, speed float64, n int, unit string) *driver {
 	return d
 }
 
-// apply plans some resources, and measures the application of that plan alone. It can be
-// done only once.
+// apply plans some resources and measures only the apply of that plan. It can run only once.
 func (d *driver) apply(b *testing.B, name, resources string, floor work) {
 	b.Helper()
 	must(b, d.Write("terraform {\n  required_providers {\n    proxmox = { source = \"holdfast/proxmox\" }\n  }\n}\n"+resources))
@@ -90,13 +90,13 @@ func (d *driver) apply(b *testing.B, name, resources string, floor work) {
 	d.command(b, name, 1, floor, "apply", "bench.plan")
 }
 
-// plan measures a plan, which has to be empty.
+// plan measures a plan, which must be empty.
 func (d *driver) plan(b *testing.B, name string, floor work) {
 	b.Helper()
 	d.command(b, name, 3, floor, "plan", "-detailed-exitcode")
 }
 
-// command measures a command of the CLI, and tells its CPU time from the provider's.
+// command measures a CLI command, and reports its CPU time separately from the provider's.
 func (d *driver) command(b *testing.B, name string, rounds int, floor work, args ...string) {
 	b.Helper()
 	b.Run(name, func(b *testing.B) {
@@ -126,14 +126,14 @@ func (d *driver) command(b *testing.B, name string, rounds int, floor work, args
 	})
 }
 
-// measure reports the mean cost of work, and its time beside the floor's unless that is nil.
-// They take turns, so that whatever else the machine does meets both.
+// measure reports the mean cost of ours, and its time relative to floor unless that is nil. The two
+// alternate, so that other load on the machine affects both.
 func (d *driver) measure(b *testing.B, rounds int, ours, floor work) {
 	b.Helper()
 	if b.N > 1 {
 		b.Fatal("each step builds on the one before: run with -benchtime 1x")
 	}
-	sums := map[string]float64{"ns/op": 0} // Zero leaves it out.
+	sums := map[string]float64{"ns/op": 0} // Zero suppresses the metric.
 	for range rounds {
 		before, start := d.lab.Counters().Snapshot(), time.Now()
 		must(b, ours(b.Context()))
@@ -156,7 +156,7 @@ func (d *driver) measure(b *testing.B, rounds int, ours, floor work) {
 	}
 }
 
-// each does something for n numbers from first on, as many at once as Terraform would.
+// each calls do for n numbers starting at first, with Terraform's parallelism.
 func each(first, n int, do func(ctx context.Context, i int) error) work {
 	return func(ctx context.Context) error {
 		var group errgroup.Group

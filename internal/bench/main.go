@@ -1,9 +1,9 @@
 //go:build unix
 
-// Command bench stands between a CLI and the provider in the benchmarks of this folder. It
-// runs $BENCH_PROVIDER, and then adds a line to the file $BENCH_USAGE: the provider's CPU
-// time in nanoseconds and its peak memory in bytes. Only a parent can tell these from the
-// CLI's own. BENCHMARKS.md explains the benchmarks.
+// Command bench wraps the provider in this directory's benchmarks. It runs $BENCH_PROVIDER, and
+// then appends a line to the file $BENCH_USAGE with the provider's CPU time in nanoseconds and its
+// peak memory in bytes. Only a parent process can separate these from the CLI's own. BENCHMARKS.md
+// explains the benchmarks.
 package main
 
 import (

@@ -11,7 +11,7 @@ import (
 )
 
 // BenchmarkReinstall reinstalls ten running VMs on a lab whose tasks take as long as PVE's. The
-// floor is the lab's own time: the same tasks, with the end of each noticed at once.
+// floor is the lab's own time: the same tasks, with each one's end detected immediately.
 func BenchmarkReinstall(b *testing.B) {
 	d := newDriver(b, 1, 10, "vm")
 	bare := d.bare()
@@ -28,7 +28,7 @@ resource "proxmox_vm" "many" {
 `, d.n, template, n)
 	}
 	d.apply(b, "create", generation(1), each(bareID, d.n, bare.create))
-	// A VM that is still booting does not hear a shutdown. The bare ones were started last.
+	// A VM that is still booting ignores a shutdown, and the bare VMs were started last.
 	must(b, each(bareID, d.n, bare.awaitAgent)(b.Context()))
 	d.apply(b, "reinstall", generation(2), each(bareID, d.n, bare.reinstall))
 }

@@ -18,8 +18,8 @@ func BenchmarkUsers(b *testing.B) {
 	}
 }
 
-// usersWithACL orders the entries by depends_on: a reference to one user would have the CLI
-// evaluate all users for each entry.
+// usersWithACL orders the entries with depends_on, because a reference to one user would make the
+// CLI evaluate all users for each entry.
 func usersWithACL(n int) string {
 	return fmt.Sprintf(`
 resource "proxmox_user" "many" {

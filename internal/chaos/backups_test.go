@@ -14,13 +14,13 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// fences are the guests that the configuration keeps stopped, by the address of their fence.
+// fences maps the address of each fence to the guest that it keeps stopped.
 var fences = map[string]byhand.Guest{
 	"proxmox_fence_action.it":   {VMID: fenced, Type: "qemu", Node: "pve2"},
 	"proxmox_fence_action.node": {VMID: fencedContainer, Type: "lxc", Node: fencedNode},
 }
 
-// backupDeeds are done in every round, beside those that are drawn.
+// backupDeeds run in every round, in addition to the random ones.
 var backupDeeds = []deed{
 	{name: "back up what is fenced", early: true, do: backUpFenced},
 	{name: "back up", do: backUpOurs},
@@ -36,7 +36,7 @@ func backUpOurs(c *trial, random *rand.Rand) (func() error, error) {
 	return nil, c.backUp(g.Guest, []string{"snapshot", "suspend", "stop"}[random.IntN(3)], random)
 }
 
-// backUpFenced backs up a fenced guest in stop mode; mostly somebody has started it before.
+// backUpFenced backs up a fenced guest in stop mode, usually after starting it manually.
 func backUpFenced(c *trial, random *rand.Rand) (func() error, error) {
 	g := fences[[]string{"proxmox_fence_action.it", "proxmox_fence_action.node"}[random.IntN(2)]]
 	if random.IntN(4) > 0 && c.status(g) == "stopped" {
@@ -63,7 +63,7 @@ func (c *trial) backUp(g byhand.Guest, mode string, random *rand.Rand) error {
 	return c.hand.Call(context.Background(), http.MethodPost, "/nodes/"+g.Node+"/vzdump", params, nil)
 }
 
-// endBackups lets the backups end, whose locks would keep other deeds from being undone.
+// endBackups lets the backups finish, because their locks would block undoing other interference.
 func (c *trial) endBackups() {
 	for _, hold := range c.holds {
 		c.target.Lab.Faults().Remove(hold)
@@ -72,15 +72,17 @@ func (c *trial) endBackups() {
 	c.settle()
 }
 
-// dropBackupSnapshot is an operator who deletes what the lost backup of a container has left.
+// dropBackupSnapshot acts as an operator who deletes the snapshot left by a container's lost
+// backup.
 func (c *trial) dropBackupSnapshot(g guest) {
 	if g.Type == "lxc" && g.config["parent"] == "vzdump" {
 		acctest.Must(c.t, c.hand.Task(context.Background(), http.MethodDelete, g.path()+"/snapshot/vzdump", nil))
 	}
 }
 
-// checkFences wants a guest to be off if the last run has proven it fenced. Guests are started by
-// hand only before a run, so that whatever has started it since was under way during the proof.
+// checkFences checks that a guest is stopped if the last run verified it as fenced. Guests are
+// started manually only before a run, so anything that started it since was already in progress
+// during the verification.
 func (c *trial) checkFences(when string) {
 	c.t.Helper()
 	state, err := c.workspace.State()
@@ -88,7 +90,7 @@ func (c *trial) checkFences(when string) {
 	for address, g := range fences {
 		fence, saved := state.Resource(address)
 		at := fmt.Sprint(fence.Values["fenced_at"])
-		// A run that failed may have left the proof of an earlier one in the state.
+		// A failed run may have left an earlier run's result in the state.
 		proven := saved && (c.succeeded || at != c.fencedAt[address])
 		c.fencedAt[address] = at
 		if !proven || fence.Values["state"] != "fenced" {
@@ -101,5 +103,5 @@ func (c *trial) checkFences(when string) {
 	}
 }
 
-// isFenced reports whether a guest is one of those that the configuration fences.
+// isFenced reports whether the configuration fences a guest.
 func isFenced(vmid int) bool { return slices.Contains([]int{fenced, fencedContainer}, vmid) }

@@ -23,13 +23,13 @@ import (
 func TestMain(m *testing.M) { acctest.Main(m) }
 
 const (
-	// fast makes the lab's tasks so short that much happens in the time that there is.
+	// fast shortens the lab's tasks so that a lot happens in the available time.
 	fast = 500
-	// logFile is where the provider logs to, in the workspace.
+	// logFile is the provider's log file in the workspace.
 	logFile = "provider.log"
 )
 
-// number reads a variable of the environment.
+// number reads a number from an environment variable.
 func number(t *testing.T, name string, otherwise uint64) uint64 {
 	t.Helper()
 	text := os.Getenv(name)
@@ -51,22 +51,22 @@ type trial struct {
 	random    *rand.Rand
 	target    *acctest.Target
 	workspace *cli.Workspace
-	// hand is another user than the provider's.
+	// hand uses a different user than the provider.
 	hand   *byhand.Hand
 	wanted wanted
-	// kept is what the container's data volume holds, once it was there.
+	// kept identifies the content of the container's data volume, once it has existed.
 	kept string
-	// imagesBefore are those that are not ours.
+	// imagesBefore lists the unmanaged images.
 	imagesBefore []string
-	// gone are the uids of guests of ours that others have destroyed: nobody is left
-	// to delete their seeds.
+	// gone lists the UIDs of managed guests that others destroyed. Nothing is left to delete their
+	// seeds.
 	gone []string
-	// output is what the last command has printed.
+	// output is the output of the last command.
 	output string
-	// succeeded says whether the last apply did, and fencedAt when each fence was performed.
+	// succeeded is whether the last apply succeeded, and fencedAt when each fence was performed.
 	succeeded bool
 	fencedAt  map[string]string
-	// lentVolume is the lender's.
+	// lentVolume is the volume of the lender guest.
 	lentVolume string
 
 	mu        sync.Mutex
@@ -74,21 +74,21 @@ type trial struct {
 	loans     map[int]loan
 	// holds are the faults that hold this round's backups.
 	holds []int
-	// tally counts what has happened.
+	// tally counts events.
 	tally   map[string]int
 	history []string
-	// rough says that in this round volumes may be left: PVE does not free what a lost
-	// or failed task has made, or what is on a storage that does not answer. loose are
-	// those that were.
+	// rough means that this round may leave volumes behind: PVE does not free those that a lost or
+	// failed task created, or those on an unreachable storage. loose lists the volumes that were
+	// left.
 	rough bool
 	loose map[string]bool
-	// begun is when the last round did.
+	// begun is when the last round started.
 	begun time.Time
 }
 
 func TestAccChaos(t *testing.T) {
 	if os.Getenv("CHAOS_SECONDS") == "" {
-		t.Skip("goes on for as long as CHAOS_SECONDS says: see make chaos")
+		t.Skip("CHAOS_SECONDS is not set: see make chaos")
 	}
 	acctest.NeedLab(t, "TestAccStorm is the part that can run on a real node")
 	t.Parallel()
@@ -119,7 +119,8 @@ func newTrial(t *testing.T, version string, seed uint64) *trial {
 	return c
 }
 
-// otherHand is an operator with a token of his own, at the node that is never lost.
+// otherHand returns a client for an operator with a separate token, on the node that never goes
+// offline.
 func otherHand(t *testing.T, target *acctest.Target) *byhand.Hand {
 	t.Helper()
 	var token struct {
@@ -155,7 +156,7 @@ func (c *trial) run(length time.Duration) {
 	c.t.Logf("%d rounds: %v", len(c.history), c.tally)
 }
 
-// heal applies without trouble, as a user does who reads what the last run has said.
+// heal applies without faults, following the instructions in the last run's errors as a user would.
 func (c *trial) heal() {
 	c.begin("heal")
 	output, err := "", error(nil)
@@ -184,7 +185,7 @@ func (c *trial) apply() (string, error) {
 	return c.output, err
 }
 
-// end destroys everything: nothing of ours is left, and the strangers are.
+// end destroys everything, and checks that nothing managed remains and the unmanaged guests do.
 func (c *trial) end() {
 	c.begin("end")
 	c.wanted.protection = false
@@ -201,9 +202,9 @@ func (c *trial) end() {
 	c.check("end")
 }
 
-// takeIn does what the messages of a failed run tell: it lifts the locks that nobody
-// lifts any more, gives up data that are gone, lets go of what is gone, and imports the guests of ours that a killed
-// run has left in no state, or destroys those that nobody wants any more.
+// takeIn follows the instructions in a failed run's errors. It clears stale locks, gives up lost
+// data and forgets resources that are gone. Managed guests that a killed run left outside the state
+// are imported, or destroyed if no longer configured.
 func (c *trial) takeIn() {
 	c.unlock()
 	c.endLoans()
@@ -230,7 +231,7 @@ func (c *trial) takeIn() {
 			c.t.Errorf("%s is %v in the state, and there is %d, too", address, vmid, each.VMID)
 			continue
 		case saved:
-			acctest.MustRun(c.t, c.workspace, "destroy", "-auto-approve", "-target", address) // It deletes the seed.
+			acctest.MustRun(c.t, c.workspace, "destroy", "-auto-approve", "-target", address) // This deletes the seed.
 		}
 		if !slices.Contains(c.wanted.names(), each.Name) {
 			acctest.Must(c.t, c.destroy(each))
@@ -241,8 +242,8 @@ func (c *trial) takeIn() {
 	}
 }
 
-// keep remembers what the data volume of a container holds that was made to its end:
-// only then there is something to lose.
+// keep remembers the content of a fully created container's data volume. Before that, there is
+// nothing to lose.
 func (c *trial) keep(state cli.State) {
 	held, saved := state.Resource(addressOf(hostname))
 	if !saved || held.Tainted {
@@ -255,8 +256,8 @@ func (c *trial) keep(state cli.State) {
 	}
 }
 
-// giveUp takes the data volume out of what is kept, once it was destroyed with its
-// container and the provider says so.
+// giveUp stops keeping the data volume once it was destroyed with its container and the provider
+// reports that.
 func (c *trial) giveUp() {
 	if !strings.Contains(c.output, "a volume in reinstall.keep is missing") {
 		return
@@ -269,8 +270,8 @@ func (c *trial) giveUp() {
 	c.tally["data given up"]++
 }
 
-// disown takes an image for nobody's that the resource had uploaded when it was killed
-// before it was in a state: nothing but its list tells of it.
+// disown treats an image as unmanaged if the resource uploaded it but was killed before it reached
+// the state. Only the storage's list still shows it.
 func (c *trial) disown(state cli.State) {
 	if _, saved := state.Resource("proxmox_seed_iso.it"); saved {
 		return
@@ -283,8 +284,8 @@ func (c *trial) disown(state cli.State) {
 	}
 }
 
-// unlock is an operator who finds what lost tasks have left: half a guest is destroyed,
-// and another lock is lifted.
+// unlock acts as an operator who cleans up after lost tasks: it destroys half-created guests and
+// clears other locks.
 func (c *trial) unlock() {
 	ctx := context.Background()
 	guests, err := c.hand.Guests(ctx)
@@ -305,7 +306,7 @@ func (c *trial) unlock() {
 	}
 }
 
-// settle waits until PVE has ended what was begun.
+// settle waits until PVE has finished all running work.
 func (c *trial) settle() {
 	for range 1200 {
 		if c.idle() {

@@ -14,8 +14,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 )
 
-// deed is what somebody else does in Proxmox VE while a run goes on, or right before
-// it. It may fail; undo is done when the run has ended.
+// deed is something that another user does in Proxmox VE during or right before a run. It may fail.
+// Its undo function is called after the run.
 type deed struct {
 	name  string
 	early bool
@@ -50,7 +50,7 @@ var deeds = []deed{
 	{name: "lend a volume", do: lendVolume},
 }
 
-// doEarly does what is done before the run, and returns what undoes it.
+// doEarly performs the interference that precedes the run, and returns a function that undoes it.
 func (c *trial) doEarly(deeds []deed) (undo func()) {
 	var undos []func()
 	for _, each := range deeds {
@@ -61,7 +61,7 @@ func (c *trial) doEarly(deeds []deed) (undo func()) {
 	return func() { inReverse(undos) }
 }
 
-// doLate does the others, in their order, as long as the run goes on.
+// doLate performs the remaining interference in order, until the run ends.
 func (c *trial) doLate(deeds []deed, ended <-chan struct{}) (undo func()) {
 	var undos []func()
 	late := slices.DeleteFunc(slices.Clone(deeds), func(d deed) bool { return d.early })
@@ -102,8 +102,8 @@ func (c *trial) perform(d deed) (undo func()) {
 	}
 }
 
-// one draws one of ours, of a kind or of any. HA may have brought one to the fenced node, where
-// no guest of others may come of it.
+// one picks a random managed guest of a kind, or of any kind. It skips guests that HA has moved to
+// the fenced node, because no unmanaged guest may be created there.
 func (c *trial) one(random *rand.Rand, kind string) (guest, error) {
 	all := slices.DeleteFunc(c.ours(), func(g guest) bool { return kind != "" && g.Type != kind || g.Node == fencedNode })
 	if len(all) == 0 {
@@ -134,7 +134,7 @@ func migrate(c *trial, random *rand.Rand) (func() error, error) {
 	return nil, c.hand.Task(context.Background(), http.MethodPost, g.path()+"/migrate", params)
 }
 
-// copyByHand clones a VM of ours with all its notes: the copy is a stranger.
+// copyByHand clones a managed VM with all its notes. The copy is unmanaged.
 func copyByHand(c *trial, random *rand.Rand) (func() error, error) {
 	g, err := c.one(random, "qemu")
 	if err != nil {
@@ -150,7 +150,7 @@ func (c *trial) makeCopy(g guest, vmid int) error {
 		return err
 	}
 	copied := guest{Guest: byhand.Guest{VMID: vmid, Node: g.Node, Type: g.Type}}
-	// As long as it names the seed of the other one that is not deleted.
+	// The original's seed is not deleted while the copy refers to it.
 	if err := c.configure(copied, byhand.Params{"protection": 0}); err != nil {
 		return err
 	}
@@ -163,7 +163,7 @@ func (c *trial) makeCopy(g guest, vmid int) error {
 	return err
 }
 
-// freeID is an id for another stranger, below those that ours get.
+// freeID returns a VMID for another unmanaged guest, below those of the managed guests.
 func (c *trial) freeID() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -174,7 +174,7 @@ func (c *trial) freeID() int {
 	}
 }
 
-// destroyByHand destroys a guest of ours.
+// destroyByHand destroys a managed guest.
 func destroyByHand(c *trial, random *rand.Rand) (func() error, error) {
 	g, err := c.one(random, "")
 	if err != nil {
@@ -186,7 +186,7 @@ func destroyByHand(c *trial, random *rand.Rand) (func() error, error) {
 func (c *trial) destroy(g guest) error {
 	ctx := context.Background()
 	if g.Type == "lxc" {
-		c.kept = "" // Whoever does that wants the data gone.
+		c.kept = "" // The data is deleted on purpose.
 	}
 	if g.config["protection"] == "1" {
 		if err := c.configure(g, byhand.Params{"protection": 0}); err != nil {
@@ -202,7 +202,7 @@ func (c *trial) destroy(g guest) error {
 	return c.hand.Task(ctx, http.MethodDelete, g.path(), byhand.Params{"destroy-unreferenced-disks": 1})
 }
 
-// takeID destroys a VM of ours and makes another one of its name under its id.
+// takeID destroys a managed VM and creates another with the same name and VMID.
 func takeID(c *trial, random *rand.Rand) (func() error, error) {
 	g, err := c.one(random, "qemu")
 	if err != nil {
@@ -224,8 +224,8 @@ func takeID(c *trial, random *rand.Rand) (func() error, error) {
 	return nil, nil
 }
 
-// bringBackCopy destroys a VM of ours and brings a copy of it back under its id,
-// notes included: that is ours again.
+// bringBackCopy destroys a managed VM and restores a copy under its VMID, including the notes, so
+// the copy counts as managed.
 func bringBackCopy(c *trial, random *rand.Rand) (func() error, error) {
 	g, err := c.one(random, "qemu")
 	if err != nil {
@@ -251,7 +251,7 @@ func writeNotes(c *trial, random *rand.Rand) (func() error, error) {
 	return nil, c.configure(g, byhand.Params{"description": notes, "digest": g.config["digest"]})
 }
 
-// takeMarker takes the marker out of the notes, and puts it back in the end.
+// takeMarker removes the marker from the notes, and restores it afterward.
 func takeMarker(c *trial, random *rand.Rand) (func() error, error) {
 	g, err := c.one(random, "")
 	if err != nil {
@@ -306,10 +306,9 @@ func startFenced(c *trial, _ *rand.Rand) (func() error, error) {
 	return nil, c.hand.Power(context.Background(), fenced, "start")
 }
 
-// loseNode takes a node out of the cluster for a while, and with it its tasks: the one
-// that is asked, or another one.
+// loseNode takes a node and its tasks offline for a while: the provider's endpoint or another node.
 func loseNode(c *trial, random *rand.Rand) (func() error, error) {
-	node := nodes[random.IntN(2)] // What is done by hand goes through the third one.
+	node := nodes[random.IntN(2)] // Manual calls go through the third node.
 	lab := c.target.Lab.Faults()
 	if err := lab.NodeOffline(node); err != nil {
 		return nil, err
@@ -318,7 +317,7 @@ func loseNode(c *trial, random *rand.Rand) (func() error, error) {
 	return nil, lab.NodeOnline(node)
 }
 
-// takeRights takes all rights from the token, for a while or until the run has ended.
+// takeRights revokes all of the token's privileges, for a while or until the run ends.
 func takeRights(c *trial, random *rand.Rand) (func() error, error) {
 	user, name, _ := strings.Cut(c.target.TokenID, "!")
 	set := func(separated int) error {
@@ -335,7 +334,7 @@ func takeRights(c *trial, random *rand.Rand) (func() error, error) {
 func (c *trial) storageAway(id string, away bool) { c.target.Lab.Faults().StorageAway(id, away) }
 func (c *trial) storageFull(id string, full bool) { c.target.Lab.Faults().FillStorage(id, full) }
 
-// storage does something to a storage, for a while or until the run has ended.
+// storage applies a fault to a storage, for a while or until the run ends.
 func storage(set func(*trial, string, bool)) func(*trial, *rand.Rand) (func() error, error) {
 	return func(c *trial, random *rand.Rand) (func() error, error) {
 		id := []string{"local-lvm", "shared-nfs", "seeds"}[random.IntN(3)]

@@ -1,13 +1,13 @@
-// Package chaos holds two tests. TestAccChaos applies a mixed configuration again and again,
-// under random faults and kills, while others do as they like in Proxmox VE. They
-// back up, migrate, copy, destroy and protect guests, attach volumes of their own, use
-// ids again, empty notes, and take rights, nodes and storages away. After each round it
-// checks that no guest or volume of others was touched, no guest of ours was lost or
-// doubled, no volume was lost, no guest runs that was reported fenced, and no secret
-// was printed. When the trouble ends, a few more applies have to leave an empty plan, and a
-// destruction nothing. TestAccStorm is the part that can run on a real node.
+// Package chaos contains two tests. TestAccChaos repeatedly applies a mixed configuration under
+// random faults and kills, while other users interfere in Proxmox VE. They back up, migrate, copy,
+// destroy and protect guests, attach their own volumes, reuse VMIDs, clear notes, revoke
+// privileges, and take nodes and storages offline. After each round, the test checks that no
+// unmanaged guest or volume was touched, no managed guest was lost or duplicated, no volume was
+// lost, no guest reported as fenced is running, and no secret was printed. Once the faults stop, a
+// few more applies must lead to an empty plan, and a destroy must leave nothing behind.
+// TestAccStorm is the subset that can run on a real node.
 //
-// CHAOS_SECONDS is how long it goes on, CHAOS_SEED which random numbers it draws: the
-// same rounds, though not to the millisecond. A trial that fails writes its rounds,
-// and the last one's output and requests, to a file that it names.
+// CHAOS_SECONDS sets the duration and CHAOS_SEED the random seed. The same seed gives the same
+// rounds, but not the same timing. A failed trial writes its rounds, and the last round's output
+// and requests, to a file whose name it prints.
 package chaos

@@ -12,17 +12,15 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 )
 
-// nodeTrouble is what may happen to a node of a real cluster. Both are shell commands
-// from the environment, which find the node's name in NODE and its number, from 1 on by
-// name, in N.
+// nodeTrouble is a fault of a node in a real cluster. begin and end are shell commands from the
+// environment. They get the node's name in NODE, and its 1-based position in name order in N.
 type nodeTrouble struct{ name, begin, end string }
 
-// awayTime is how long a node stays away before it is looked: the others have noticed,
-// and HA has not moved its guests yet.
+// awayTime is how long a node is down before the check: long enough for the other nodes to notice,
+// but not for HA to move its guests.
 const awayTime = 25 * time.Second
 
-// nodeTroubles are those for which there are commands, where REAL_NODES says that there
-// is a cluster.
+// nodeTroubles returns the faults that have commands, if REAL_NODES indicates a cluster.
 func (s *storm) nodeTroubles() []nodeTrouble {
 	wanted := int(number(s.t, "REAL_NODES", 1))
 	if wanted == 1 || s.target.Lab != nil {
@@ -47,8 +45,8 @@ func (s *storm) nodeTroubles() []nodeTrouble {
 	return troubles
 }
 
-// withoutNode takes a node away, refreshes meanwhile, and wants no VM to be taken for
-// gone, whichever node answers.
+// withoutNode takes a node down, refreshes, and checks that no VM is treated as deleted, whichever
+// node responds.
 func (s *storm) withoutNode(trouble nodeTrouble) {
 	nodes := slices.Sorted(slices.Values(s.target.Nodes(s.t)))
 	node := s.random.IntN(len(nodes))
@@ -72,7 +70,7 @@ func (s *storm) withoutNode(trouble nodeTrouble) {
 	}
 }
 
-// held are the addresses in the state.
+// held returns the addresses in the state.
 func (s *storm) held() []string {
 	state, err := s.workspace.State()
 	acctest.Must(s.t, err)
@@ -83,13 +81,13 @@ func (s *storm) held() []string {
 	return addresses
 }
 
-// whole waits until the cluster has all its nodes again.
+// whole waits until all nodes are back in the cluster.
 func (s *storm) whole(number int) {
 	for end := time.Now().Add(10 * time.Minute); time.Now().Before(end); time.Sleep(2 * time.Second) {
 		var members []struct {
 			Online int `json:"online"`
 		}
-		// It does not answer where it is the node that is coming back.
+		// This fails if the endpoint is the node that is coming back.
 		_ = s.target.Hand.Call(context.Background(), http.MethodGet, "/cluster/status", nil, &members)
 		online := 0
 		for _, each := range members {

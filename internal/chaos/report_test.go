@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// begin begins a round in the history.
+// begin starts a round in the history.
 func (c *trial) begin(what string) {
 	c.begun = time.Now()
 	c.note("round %d: %s", len(c.history), what)
@@ -26,8 +26,8 @@ func (c *trial) note(format string, args ...any) {
 	c.history[len(c.history)-1] += "\n  " + time.Since(c.begun).Round(time.Millisecond).String() + " " + line
 }
 
-// report writes what a trial that failed has gone through into a file: its rounds,
-// the last one's configuration, output and requests.
+// report writes a failed trial's history to a file: its rounds, and the last round's configuration,
+// output and requests.
 func (c *trial) report() {
 	if !c.t.Failed() {
 		return

@@ -18,24 +18,24 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// storm applies some stopped VMs with seeds, again and again, under faults and kills.
+// storm repeatedly applies a few stopped VMs with seeds, under faults and kills.
 type storm struct {
 	t         *testing.T
 	random    *rand.Rand
 	target    *acctest.Target
 	workspace *cli.Workspace
-	// vms, cores and seed are what is configured.
+	// vms, cores and seed are the configured values.
 	vms, cores, seed int
-	// strangers are guests of others, as they were made.
+	// strangers holds the original configurations of the unmanaged guests.
 	strangers map[int]map[string]string
 	tally     map[string]int
 }
 
-// TestAccStorm is the part of the chaos that can run on a real node. Where commands for
-// it are given, nodes die, are cut off and freeze between the rounds: see nodeTroubles.
+// TestAccStorm is the part of the chaos test that can run on a real node. If commands are
+// configured, nodes also crash, are partitioned and freeze between rounds; see nodeTroubles.
 func TestAccStorm(t *testing.T) {
 	if os.Getenv("CHAOS_SECONDS") == "" {
-		t.Skip("goes on for as long as CHAOS_SECONDS says: see make real")
+		t.Skip("CHAOS_SECONDS is not set: see make real")
 	}
 	t.Parallel()
 	seed := number(t, "CHAOS_SEED", uint64(time.Now().UnixNano()))
@@ -57,8 +57,8 @@ func TestAccStorm(t *testing.T) {
 	t.Logf("what happened: %v", s.tally)
 }
 
-// makeStrangers makes a guest by hand that has the name of one of ours, and one that
-// has a copied marker, too.
+// makeStrangers creates an unmanaged guest with the name of a managed one, and another that also
+// has a copied marker.
 func (s *storm) makeStrangers() {
 	ctx := context.Background()
 	first := s.target.Foreign(0)
@@ -87,7 +87,7 @@ resource "proxmox_vm" "it" {
 `, s.vms, s.target.Template, strings.Join(s.target.Nodes(s.t), `", "`), s.cores, s.seed)))
 }
 
-// round changes the configuration and applies it in trouble.
+// round changes the configuration and applies it under faults.
 func (s *storm) round() {
 	s.vms, s.cores, s.seed = 1+s.random.IntN(4), 1+s.random.IntN(4), s.random.IntN(3)
 	s.write()
@@ -98,7 +98,7 @@ func (s *storm) round() {
 	}
 	process, err := s.workspace.Start(context.Background(), "apply", "-auto-approve", "-lock=false")
 	acctest.Must(s.t, err)
-	kill := time.AfterFunc(2*r.after, func() { _ = kills[r.kill].do(process) }) // It may have ended.
+	kill := time.AfterFunc(2*r.after, func() { _ = kills[r.kill].do(process) }) // The process may have exited already.
 	output, err := process.Wait()
 	kill.Stop()
 	s.target.Proxy.MendAll()
@@ -112,15 +112,15 @@ func (s *storm) round() {
 	s.check(output)
 }
 
-// ours are the VMs in the test's ids that are no strangers.
+// ours returns the managed VMs in the test's VMID range.
 func (s *storm) ours() []byhand.Guest {
 	guests, err := s.target.Hand.LiveVMs(context.Background())
 	acctest.Must(s.t, err)
 	return slices.DeleteFunc(guests, func(g byhand.Guest) bool { return !s.target.Mine(g.VMID) || s.strangers[g.VMID] != nil || g.IsStub() })
 }
 
-// takeIn does what the messages of a killed run tell: VMs that are in no state are
-// imported, or destroyed where nobody wants them any more.
+// takeIn follows the instructions after a killed run. VMs that are not in the state are imported,
+// or destroyed if no longer configured.
 func (s *storm) takeIn() {
 	state, err := s.workspace.State()
 	acctest.Must(s.t, err)
@@ -143,7 +143,7 @@ func (s *storm) takeIn() {
 	}
 }
 
-// check holds what must be true at any time.
+// check verifies the invariants.
 func (s *storm) check(output string) {
 	s.t.Helper()
 	for vmid, before := range s.strangers {
@@ -163,7 +163,7 @@ func (s *storm) check(output string) {
 	}
 }
 
-// heal applies without trouble, wants nothing to be left to do, and destroys all.
+// heal applies without faults, checks that the plan is empty, and destroys everything.
 func (s *storm) heal() {
 	var output string
 	err := error(nil)

@@ -13,21 +13,19 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 )
 
-// stranger is a guest of somebody else, as it was made.
+// stranger is an unmanaged guest in its original state.
 type stranger struct {
 	byhand.Guest
 	config map[string]string
 	status string
-	// volumes are nil until they could be listed.
+	// volumes is nil until they have been listed successfully.
 	volumes map[string]string
-	// tasks are those of its id that there were already: it may be one that was used
-	// before.
+	// tasks holds the earlier tasks of its VMID, which may have been used before.
 	tasks map[string]bool
 }
 
-// makeStrangers makes guests by hand that have the names of ours, some of which run,
-// one that is a copy of the template and one with a copied marker. The guests of the
-// lab itself are strangers, too.
+// makeStrangers creates unmanaged guests with the names of managed ones. Some are running, one is a
+// copy of the template, and one has a copied marker. The lab's own guests are unmanaged too.
 func (c *trial) makeStrangers() {
 	ctx := context.Background()
 	first := c.target.Foreign(0)
@@ -56,7 +54,7 @@ func (c *trial) makeStrangers() {
 	}
 }
 
-// addStranger remembers a guest as it is now.
+// addStranger records an unmanaged guest's current state.
 func (c *trial) addStranger(guest byhand.Guest) {
 	if isFenced(guest.VMID) {
 		return
@@ -80,7 +78,7 @@ func (c *trial) isStranger(vmid int) bool {
 	return is || isFenced(vmid)
 }
 
-// config reads a guest's configuration, nil where it has none.
+// config reads a guest's configuration, or returns nil if it has none.
 func (c *trial) config(guest byhand.Guest) map[string]string {
 	var raw map[string]any
 	path := fmt.Sprintf("/nodes/%s/%s/%d/config", guest.Node, guest.Type, guest.VMID)
@@ -94,8 +92,7 @@ func (c *trial) config(guest byhand.Guest) map[string]string {
 	return config
 }
 
-// readable is the configuration of a guest that is there: its node may be lost just
-// now.
+// readable reads an existing guest's configuration, and retries because its node may be offline.
 func (c *trial) readable(guest byhand.Guest) map[string]string {
 	for range 1200 {
 		if config := c.config(guest); config != nil {
@@ -118,13 +115,13 @@ func (c *trial) status(guest byhand.Guest) string {
 	return status.Status
 }
 
-// task is a line of a node's list of tasks.
+// task is an entry in a node's task list.
 type task struct {
 	UPID string `json:"upid"`
 	Type string `json:"type"`
 	ID   string `json:"id"`
 	User string `json:"user"`
-	// Token is the name of the user's token, where one began the task.
+	// Token is the token's name, if a token started the task.
 	Token string `json:"tokenid"`
 }
 
@@ -139,9 +136,8 @@ func (c *trial) tasks() []task {
 	return all
 }
 
-// checkStrangers wants each guest of others to be as it was made, to the digest, in
-// the same state of power, and with no task that the provider has begun. Only the
-// templates may be cloned.
+// checkStrangers checks that each unmanaged guest has its original configuration, digest and power
+// state, and no task started by the provider. The only exception is cloning a template.
 func (c *trial) checkStrangers(when string) {
 	c.t.Helper()
 	tasks := c.tasks()
@@ -167,7 +163,7 @@ func (c *trial) checkStrangers(when string) {
 	}
 }
 
-// isProviders reports whether the provider's token has begun a task.
+// isProviders reports whether the provider's token started a task.
 func (c *trial) isProviders(task task) bool {
 	return strings.Contains(task.UPID, ":"+c.target.TokenID+":") || task.User+"!"+task.Token == c.target.TokenID
 }

@@ -15,7 +15,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// faults are what a call of the provider may meet, each once.
+// faults are the faults that a provider call may hit, each once.
 var faults = []proxy.Fault{
 	{Drop: pvelab.DropBefore},
 	{Drop: pvelab.DropAfter},
@@ -29,11 +29,11 @@ var faults = []proxy.Fault{
 	{Status: http.StatusBadGateway, Text: "Bad Gateway", Done: true},
 	{Status: http.StatusServiceUnavailable, Text: "Service Unavailable"},
 	{Delay: 200 * time.Millisecond},
-	// A node that is busy answers nothing about its tasks for a while.
+	// A busy node fails task queries for a while.
 	{Path: "/nodes/.*/tasks.*", Status: http.StatusInternalServerError, Text: "unable to open file", Times: 3},
 }
 
-// taskFaults are what a task may end with.
+// taskFaults are the ways a task may end.
 var taskFaults = []pvelab.TaskFault{
 	{Exit: "can't lock file '/var/lock/qemu-server/lock-20000.conf' - got timeout"},
 	{Exit: "No space left on device"},
@@ -42,7 +42,7 @@ var taskFaults = []pvelab.TaskFault{
 	{Warnings: []string{"something is odd"}},
 }
 
-// kills are what may become of a run before it ends by itself.
+// kills are the ways a run may be stopped early.
 var kills = []struct {
 	name string
 	do   func(*cli.Process) error
@@ -53,8 +53,8 @@ var kills = []struct {
 	{"interrupted", (*cli.Process).Interrupt},
 }
 
-// round is one run and all that happens to it. It is drawn before it begins, so that
-// one seed draws the same rounds again.
+// round is one run and everything that happens to it. It is drawn in advance, so that a seed
+// reproduces the same rounds.
 type round struct {
 	faults []proxy.Fault
 	tasks  []pvelab.TaskFault
@@ -81,7 +81,7 @@ func draw(random *rand.Rand) round {
 	return r
 }
 
-// add has a deed done in the round.
+// add schedules interference in the round.
 func (r *round) add(d deed, random *rand.Rand) {
 	d.random = rand.New(rand.NewPCG(random.Uint64(), 0))
 	d.after = time.Duration(random.IntN(1500)) * time.Millisecond
@@ -109,7 +109,7 @@ func (r round) rough() bool {
 	})
 }
 
-// words are a fault as text.
+// words formats a fault as text.
 func words(fault any) string {
 	text, err := json.Marshal(fault)
 	if err != nil {
@@ -118,8 +118,8 @@ func words(fault any) string {
 	return string(text)
 }
 
-// inTrouble applies the configuration, while the lab misbehaves, others do as they
-// like and somebody may kill what runs, and tells what became of the run.
+// inTrouble applies the configuration under the round's faults, interference and kill, and returns
+// the run's outcome.
 func (c *trial) inTrouble(r round) string {
 	lab := c.target.Lab.Faults()
 	defer lab.Clear()
@@ -137,7 +137,7 @@ func (c *trial) inTrouble(r round) string {
 	acctest.Must(c.t, err)
 	ended := make(chan struct{})
 	go func() {
-		output, err := process.Wait() // It may well fail.
+		output, err := process.Wait() // Failure is expected.
 		c.output, c.succeeded = output, err == nil
 		close(ended)
 	}()
@@ -147,7 +147,7 @@ func (c *trial) inTrouble(r round) string {
 	select {
 	case <-ended:
 	case <-time.After(r.after):
-		_ = kills[r.kill].do(process) // What is to be killed may have ended.
+		_ = kills[r.kill].do(process) // The process may have exited already.
 		outcome = kills[r.kill].name
 		<-ended
 	}

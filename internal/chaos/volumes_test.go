@@ -13,13 +13,13 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 )
 
-// lender is the VM of others whose volume is attached to ours, as a CSI driver does.
+// lender is an unmanaged VM whose volume gets attached to managed VMs, as a CSI driver would do.
 const lender = 103
 
-// loan is a slot of a VM of ours that holds the lender's volume, and what it held before.
+// loan is a managed VM's slot that holds the lender's volume, and the slot's previous value.
 type loan struct{ slot, before string }
 
-// makeLender makes a VM with a volume that is smaller than any that is configured.
+// makeLender creates a VM with a volume that is smaller than any configured one.
 func (c *trial) makeLender() {
 	ctx := context.Background()
 	acctest.Must(c.t, c.hand.CreateVM(ctx, "pve1", lender, byhand.Params{"scsi0": "shared-nfs:1"}))
@@ -28,8 +28,8 @@ func (c *trial) makeLender() {
 	c.lentVolume, _, _ = strings.Cut(config["scsi0"], ",")
 }
 
-// lendVolume attaches the lender's volume to a VM of ours: in a slot that the configuration wants
-// larger, or in one that it does not know.
+// lendVolume attaches the lender's volume to a managed VM, in a slot that is configured with a
+// larger size or not configured at all.
 func lendVolume(c *trial, random *rand.Rand) (func() error, error) {
 	g, err := c.one(random, "qemu")
 	if err != nil {
@@ -54,7 +54,7 @@ func lendVolume(c *trial, random *rand.Rand) (func() error, error) {
 	return nil, c.configure(g, byhand.Params{slot: c.lentVolume, "digest": g.config["digest"]})
 }
 
-// stopForBootDisk stops a VM: PVE unplugs no boot disk of one that runs.
+// stopForBootDisk stops a VM, because PVE does not unplug the boot disk of a running one.
 func (c *trial) stopForBootDisk(g guest) error {
 	return c.hand.Task(context.Background(), http.MethodPost, g.path()+"/status/stop", nil)
 }
@@ -79,8 +79,8 @@ func (c *trial) endLoans() {
 	clear(c.loans)
 }
 
-// volumesOf describes the volumes that a guest's configuration names: their size and format on the
-// storage, and the data that they hold.
+// volumesOf describes the volumes in a guest's configuration: their size and format on the storage,
+// and their data.
 func (c *trial) volumesOf(g byhand.Guest, config map[string]string) map[string]string {
 	volumes, data := map[string]string{}, c.target.Lab.Contents(g.VMID)
 	for slot, value := range config {
@@ -96,7 +96,7 @@ func (c *trial) volumesOf(g byhand.Guest, config map[string]string) map[string]s
 		}
 		path := fmt.Sprintf("/nodes/%s/storage/%s/content", g.Node, storage)
 		if c.hand.Call(context.Background(), http.MethodGet, path, byhand.Params{"vmid": g.VMID}, &listed) != nil {
-			return nil // The storage or the node is away.
+			return nil // The storage or the node is offline.
 		}
 		volumes[volid] = "gone"
 		for _, each := range listed {
@@ -108,7 +108,8 @@ func (c *trial) volumesOf(g byhand.Guest, config map[string]string) map[string]s
 	return volumes
 }
 
-// checkForeignVolumes wants each volume of a guest of others to be as it was first seen.
+// checkForeignVolumes checks that the volumes of unmanaged guests are unchanged since they were
+// first seen.
 func (c *trial) checkForeignVolumes(when string) {
 	c.t.Helper()
 	for vmid, s := range c.strangers {

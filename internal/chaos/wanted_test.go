@@ -10,12 +10,12 @@ import (
 
 const (
 	hostname = "chaos-db"
-	// secret is a write-only password of the container: it has to be in no state, no
-	// log and no output.
+	// secret is the container's write-only password. It must not appear in any state, log or
+	// output.
 	secret = "k4nn-Keiner-wissen"
-	// fenced is the VM of others that the configuration may fence.
+	// fenced is the unmanaged VM that the configuration may fence.
 	fenced = 101
-	// fencedContainer is all that runs on fencedNode.
+	// fencedContainer is the only guest on fencedNode.
 	fencedContainer = 102
 	fencedNode      = "pve4"
 )
@@ -25,19 +25,19 @@ var templates = []string{
 	"local:vztmpl/debian-13-standard_13.1-2_amd64.tar.zst",
 }
 
-// wanted is a configuration: VMs with seeds, the first one with a firewall and a
-// second disk, the last one replaced by a trigger; a container that is reinstalled
-// when its template changes; a security group and some rules of the cluster's; a
-// seed of its own; and the fences of a VM of others and of a node.
+// wanted is a configuration. It has VMs with seeds, the first with a firewall and a second disk,
+// the last replaced by a trigger; a container that is reinstalled when its template changes; a
+// security group and some cluster rules; a standalone seed; and fences for an unmanaged VM and a
+// node.
 type wanted struct {
-	// seeds is where the images are, pool where the guests are and ids are reserved.
+	// seeds is the storage for images, and pool the pool for guests and VMID reservations.
 	seeds, pool string
 
 	vms, cores, disk, extra, seed, generation, rules int
 
 	template, memory, group, cluster, image, fence int
 
-	// givenUp says that nothing of the container is kept, since there is nothing left.
+	// givenUp means that the container keeps no volume, because none is left.
 	protection, tags, givenUp bool
 }
 
@@ -52,7 +52,7 @@ func firstWanted(random *rand.Rand) wanted {
 	return w
 }
 
-// change changes some of it. A disk never shrinks, and is never taken away.
+// change makes random changes. A disk is never shrunk or removed.
 func (w *wanted) change(random *rand.Rand) {
 	changes := []func(){
 		func() { w.vms = 1 + random.IntN(3) },
@@ -76,7 +76,7 @@ func (w *wanted) change(random *rand.Rand) {
 	}
 }
 
-// rulesTo are n rules that let ports in.
+// rulesTo renders n rules that open inbound ports.
 func rulesTo(first, n int) string {
 	var rules strings.Builder
 	for i := range n {
@@ -137,7 +137,7 @@ resource "proxmox_vm" "replaced" {
 		w.others()
 }
 
-// others are the resources beside the VMs.
+// others renders the resources other than the VMs.
 func (w *wanted) others() string {
 	return fmt.Sprintf(`
 resource "proxmox_container" "it" {
@@ -202,7 +202,7 @@ resource "proxmox_fence_action" "node" {
 `, hostname, templates[w.template], w.memory, secret, w.kept(), rulesTo(8000, w.rules), rulesTo(9000, w.group), rulesTo(9100, w.cluster), w.seeds, w.image, fenced, w.fence, fencedNode)
 }
 
-// kept are the mount points that a reinstallation keeps.
+// kept renders the mount points that a reinstall keeps.
 func (w *wanted) kept() string {
 	if w.givenUp {
 		return "[]"
@@ -210,7 +210,7 @@ func (w *wanted) kept() string {
 	return `["mp0"]`
 }
 
-// names are those of the guests that it wants.
+// names returns the names of the configured guests.
 func (w *wanted) names() []string {
 	names := []string{hostname}
 	for i := range w.vms {
@@ -219,7 +219,7 @@ func (w *wanted) names() []string {
 	return names
 }
 
-// addressOf is the address of the resource that makes a guest of this name.
+// addressOf returns the address of the resource for the guest with this name.
 func addressOf(name string) string {
 	switch name {
 	case hostname:

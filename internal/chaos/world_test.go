@@ -20,21 +20,21 @@ const marker = "terraform-proxmox-uid="
 
 var (
 	nodes = []string{"pve1", "pve2", "pve3"}
-	// allNodes are those and the one that is fenced.
+	// allNodes also includes the fenced node.
 	allNodes = append(slices.Clone(nodes), fencedNode)
-	// markerLine is the marker with its uid and its guest's id.
+	// markerLine matches the marker, capturing its UID and VMID.
 	markerLine = regexp.MustCompile(marker + `([0-9a-f-]{36})/(\d+)`)
 )
 
-// guest is one of ours.
+// guest is a managed guest.
 type guest struct {
 	byhand.Guest
 	uid    string
 	config map[string]string
 }
 
-// ours are the guests with a marker of their own id, by the name that is in their
-// configuration: the cluster's list may lack those of new guests.
+// ours returns the guests whose marker has their own VMID. Names come from the configuration,
+// because the cluster's list may lack those of new guests.
 func (c *trial) ours() []guest {
 	guests, err := c.hand.Guests(context.Background())
 	acctest.Must(c.t, err)
@@ -51,7 +51,7 @@ func (c *trial) ours() []guest {
 	return marked
 }
 
-// volume is a line of a storage's content.
+// volume is an entry in a storage's content list.
 type volume struct {
 	VolID   string `json:"volid"`
 	VMID    int    `json:"vmid"`
@@ -60,7 +60,7 @@ type volume struct {
 	node    string
 }
 
-// volumes lists what the storages hold that guests and seeds lie on.
+// volumes lists the content of the storages for guests and seeds.
 func (c *trial) volumes() []volume {
 	var all []volume
 	for _, node := range allNodes {
@@ -80,7 +80,7 @@ func (c *trial) volumes() []volume {
 	return all
 }
 
-// images are the ISO images among the volumes.
+// images returns the ISO images among the volumes.
 func (c *trial) images() []string {
 	var images []string
 	for _, each := range c.volumes() {
@@ -91,7 +91,7 @@ func (c *trial) images() []string {
 	return images
 }
 
-// check holds what must be true at any time.
+// check verifies the invariants.
 func (c *trial) check(when string) {
 	c.t.Helper()
 	c.checkStrangers(when)
@@ -104,7 +104,7 @@ func (c *trial) check(when string) {
 	c.noteWorld(when)
 }
 
-// noteWorld writes down what there is, and which images have no VM of ours just now.
+// noteWorld records what exists, and which images currently have no managed VM.
 func (c *trial) noteWorld(when string) {
 	var guests, uids, images []string
 	for _, each := range c.ours() {
@@ -119,7 +119,7 @@ func (c *trial) noteWorld(when string) {
 	c.note("%s: %s; other images: %s", when, strings.Join(guests, ", "), strings.Join(images, ", "))
 }
 
-// checkDoubles wants no two of ours to have one name or one uid.
+// checkDoubles checks that no two managed guests share a name or a UID.
 func (c *trial) checkDoubles(when string) {
 	c.t.Helper()
 	seen := map[string]int{}
@@ -133,8 +133,8 @@ func (c *trial) checkDoubles(when string) {
 	}
 }
 
-// checkData wants what the container's data volume held to be in a container of ours,
-// as long as there is one.
+// checkData checks that a managed container, as long as one exists, still has the content of the
+// data volume.
 func (c *trial) checkData(when string) {
 	c.t.Helper()
 	var contents []string
@@ -150,8 +150,8 @@ func (c *trial) checkData(when string) {
 	}
 }
 
-// checkVolumes wants each volume to belong to a guest that there is, each of ours to
-// be named by its guest, and each that they name to be there.
+// checkVolumes checks that each volume belongs to an existing guest, that a managed guest refers to
+// each of its volumes, and that each volume it refers to exists.
 func (c *trial) checkVolumes(when string) {
 	c.t.Helper()
 	guests, err := c.hand.Guests(context.Background())
@@ -188,8 +188,7 @@ func (c *trial) checkVolumes(when string) {
 	}
 }
 
-// inForce is the configuration with which a guest runs: what is configured may wait
-// for its next start.
+// inForce returns the configuration that a guest is running with, without pending changes.
 func (c *trial) inForce(g guest) map[string]string {
 	var raw map[string]any
 	acctest.Must(c.t, c.hand.Call(context.Background(), http.MethodGet, g.path()+"/config", byhand.Params{"current": 1}, &raw))
@@ -202,8 +201,8 @@ func (c *trial) inForce(g guest) map[string]string {
 
 var volumeSlot = regexp.MustCompile(`^(scsi|virtio|sata|ide|mp|unused)\d+$|^rootfs$`)
 
-// checkSecrets wants neither the token's secret nor a write-only password in what the
-// commands have printed, logged and saved.
+// checkSecrets checks that neither the token's secret nor a write-only password appears in the
+// output, the log or the state.
 func (c *trial) checkSecrets(when string) {
 	c.t.Helper()
 	texts := map[string]string{"the output": c.output}
@@ -223,8 +222,8 @@ func (c *trial) checkSecrets(when string) {
 	acctest.Must(c.t, os.RemoveAll(filepath.Join(c.workspace.Dir(), logFile)))
 }
 
-// complete wants all guests that are configured and no other one of ours, each with
-// its resource and each resource with its guest, and no image but theirs.
+// complete checks that the managed guests are exactly the configured ones, that guests and
+// resources match one to one, and that there are no stray images.
 func (c *trial) complete() {
 	c.t.Helper()
 	state, err := c.workspace.State()
@@ -246,9 +245,8 @@ func (c *trial) complete() {
 	c.checkImages(state)
 }
 
-// checkImages wants each image to be of a VM of ours or of the resource, and none of
-// theirs to be missing. An image that was replaced right before a kill goes with its
-// VM.
+// checkImages checks that each image belongs to a managed VM or to the seed resource, and that none
+// of theirs is missing. An image that was replaced right before a kill is deleted with its VM.
 func (c *trial) checkImages(state cli.State) {
 	c.t.Helper()
 	images := strings.Join(c.images(), " ")
@@ -278,7 +276,7 @@ func (c *trial) checkImages(state cli.State) {
 	}
 }
 
-// imagesOf are the images in a VM's drives.
+// imagesOf returns the images in a VM's drives.
 func imagesOf(g guest) []string {
 	var images []string
 	for _, value := range g.config {

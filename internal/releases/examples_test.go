@@ -21,11 +21,11 @@ import (
 // step of the upgrading guide.
 const markedRelease = "7bb6825"
 
-// volatile are the attributes whose values each lab draws anew: ACME orders a new certificate.
+// volatile matches the attributes whose values differ in each lab: ACME orders a new certificate.
 var volatile = regexp.MustCompile(`^proxmox_certificate\.pve1\.fingerprint$`)
 
-// TestAccReleasedExamples plans the states of each release with their configurations
-// unchanged: they validate, lose no value when they are read and refreshed, and plan empty.
+// TestAccReleasedExamples plans each release's states with their unchanged configurations. They
+// must validate, lose no value when read and refreshed, and plan empty.
 func TestAccReleasedExamples(t *testing.T) {
 	t.Parallel()
 
@@ -77,7 +77,7 @@ func planUpgraded(t *testing.T, workspace *cli.Workspace, release string) string
 func checkValuesKept(t *testing.T, workspace *cli.Workspace, state []byte) {
 	t.Helper()
 
-	// A plan file holds the state as the provider has read it, and as it has refreshed it.
+	// A plan file contains the state both as the provider read it and as it refreshed it.
 	plan, err := zip.OpenReader(filepath.Join(workspace.Dir(), "tfplan"))
 	acctest.Must(t, err)
 	defer plan.Close()
@@ -97,7 +97,7 @@ func checkValuesKept(t *testing.T, workspace *cli.Workspace, state []byte) {
 	}
 }
 
-// valuesOf returns the values of a state's managed resources that are not null, by their paths.
+// valuesOf returns the non-null values of a state's managed resources, by path.
 func valuesOf(t *testing.T, state []byte) map[string]string {
 	t.Helper()
 
@@ -139,8 +139,7 @@ func flatten(into map[string]string, path string, value json.RawMessage) {
 	}
 }
 
-// TestAccWholeGuestOutputDoesNotWarn: a guest has deprecated attributes, but an output that
-// holds all of it does not ask for them.
+// A guest has deprecated attributes, but an output of the whole resource must not warn about them.
 func TestAccWholeGuestOutputDoesNotWarn(t *testing.T) {
 	t.Parallel()
 

@@ -18,15 +18,15 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 )
 
-// fixture is what an example takes for granted. It is used when a release is recorded, and
-// becomes part of the recording.
+// fixture holds an example's prerequisites. It is used when a release is recorded, and becomes part
+// of the recording.
 type fixture struct {
 	version string
 	// variables is a JSON object, in addition to commonVariables.
 	variables string
 	provider  map[string]string
 	requests  []request
-	// names are pairs of a name in the example and the lab's, where the lab cannot have the former.
+	// names pairs a name in the example with the lab's name, for names that the lab cannot have.
 	names []string
 }
 
@@ -36,7 +36,7 @@ const (
 	installer   = `"local:iso/debian-13.1.0-amd64-netinst.iso"`
 	debianImage = `"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"`
 
-	// commonVariables are given to each example that declares them.
+	// commonVariables are passed to each example that declares them.
 	commonVariables = `{
 		"ssh_key": ` + sshKey + `, "ssh_keys": [` + sshKey + `], "name": "example", "pool": "terraform", "template": 9000,
 		"storage": {"images": "local", "seeds": "seeds", "disks": "local-lvm"},
@@ -59,7 +59,7 @@ func runningVM(node, vmid, form string) []request {
 	}
 }
 
-// fixtureOf finds the fixture by the example's folder.
+// fixtureOf returns the fixture for the example's directory.
 func fixtureOf(t *testing.T, example string) fixture {
 	t.Helper()
 
@@ -138,7 +138,8 @@ func (f fixture) variablesOf(t *testing.T, e example) json.RawMessage {
 	return encoded
 }
 
-// certificateVariables are a self-signed certificate that outlasts the recording, and its throwaway key.
+// certificateVariables returns a self-signed certificate that stays valid long after the recording,
+// and its throwaway key.
 func certificateVariables(t *testing.T) string {
 	t.Helper()
 

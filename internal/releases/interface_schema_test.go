@@ -61,7 +61,8 @@ func (f features) addAttributes(parent string, attributes map[string]*tfjson.Sch
 	}
 }
 
-// addType adds an attribute, and those of its objects one by one: an object may gain some.
+// addType adds an attribute, and each attribute of its objects separately, because an object may
+// gain attributes.
 func (f features) addType(name string, typ cty.Type, flags feature) {
 	flags.Type = typ.FriendlyName()
 	f[name] = flags
@@ -75,7 +76,8 @@ func (f features) addType(name string, typ cty.Type, flags feature) {
 	}
 }
 
-// addServedSchemas adds the schemas of this tree. Not every CLI shows all of them, so the provider is asked.
+// addServedSchemas adds the schemas of this tree. It queries the provider directly, because not
+// every CLI shows all of them.
 func (f features) addServedSchemas(t *testing.T) {
 	t.Helper()
 

@@ -28,12 +28,12 @@ var (
 	jsonName     = regexp.MustCompile(`json:"(\w+)`)
 )
 
-// sourceFeatures reads from a source tree what no schema shows.
+// sourceFeatures reads from a source tree the features that no schema shows.
 func sourceFeatures(t *testing.T, root string) features {
 	t.Helper()
 
 	f := features{}
-	lab := "internal/pvelab" // Where the first release has it, without a public Go API.
+	lab := "internal/pvelab" // Its location in the first release, which had no public Go API.
 	if _, err := os.Stat(filepath.Join(root, lab)); err != nil {
 		lab = "pvelab"
 		f.addGoAPI(t, root)
@@ -76,7 +76,7 @@ func nodesOf[T, Root ast.Node](roots ...Root) []T {
 	return found
 }
 
-// literal is the content of a string literal, and empty for any other expression.
+// literal returns the content of a string literal, or "" for any other expression.
 func literal(expression ast.Expr) string {
 	if basic, is := expression.(*ast.BasicLit); is {
 		content, _ := strconv.Unquote(basic.Value)
@@ -85,7 +85,7 @@ func literal(expression ast.Expr) string {
 	return ""
 }
 
-// addVariables adds the string literals that are nothing but an environment variable's name.
+// addVariables adds the string literals that consist of an environment variable's name.
 func (f features) addVariables(prefix string, files []*ast.File) {
 	for _, each := range nodesOf[*ast.BasicLit](files...) {
 		if variableName.MatchString(literal(each)) {
@@ -153,8 +153,8 @@ func (f features) addGoAPI(t *testing.T, root string) {
 	}
 }
 
-// addGoType adds a type with its exported methods and fields. A field's JSON name counts:
-// the admin routes take and return these structs.
+// addGoType adds a type with its exported methods and fields. A field's JSON name matters, because
+// the admin routes accept and return these structs.
 func (f features) addGoType(name string, typ types.Type) {
 	for method := range types.NewMethodSet(types.NewPointer(typ)).Methods() {
 		if method.Obj().Exported() {
@@ -184,7 +184,7 @@ func (f features) addGoType(name string, typ types.Type) {
 	}
 }
 
-// typeText writes a type without the names of parameters, which callers do not see.
+// typeText formats a type without parameter names, which do not affect callers.
 func typeText(typ types.Type) string {
 	if signature, is := typ.(*types.Signature); is {
 		typ = types.NewSignatureType(nil, nil, nil, unnamed(signature.Params()), unnamed(signature.Results()), signature.Variadic())

@@ -12,11 +12,11 @@ import (
 type feature struct {
 	// Type must stay the same: an attribute's type, a function's signature, a flag's type and default.
 	Type string `json:",omitempty"`
-	// The others are those of attributes.
+	// These apply only to attributes.
 	Optional, Required, Sensitive, WriteOnly bool `json:",omitempty"`
 }
 
-// features are those of a release by name, such as "resource proxmox_vm.cpu.cores".
+// features holds a release's features by name, such as "resource proxmox_vm.cpu.cores".
 type features map[string]feature
 
 // TestReleasedInterface fails when something that a release had is gone or has changed.

@@ -48,7 +48,7 @@ func TestRecordRelease(t *testing.T) {
 	save(t, *recordName, examplesFile, slices.DeleteFunc(examples, func(each example) bool { return each.State == nil }))
 }
 
-// readExamples reads the configurations below a folder, except those that only import.
+// readExamples reads the configurations below a directory, except those that only import.
 func readExamples(t *testing.T, dir string) []example {
 	t.Helper()
 
@@ -93,7 +93,7 @@ func (e *example) record(t *testing.T) {
 	acctest.Must(t, err)
 	e.Guests = guestsOf(t, target)
 	settle(t, target, e.Guests)
-	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-refresh-only") // The addresses of guests that have booted since.
+	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-refresh-only") // Pick up the addresses of guests that have booted since.
 	e.Requests = pinRandomValues(t, target, append(fixture.requests, recorder.recorded(t)...))
 
 	state, err := os.ReadFile(filepath.Join(workspace.Dir(), "terraform.tfstate"))

@@ -22,25 +22,26 @@ import (
 )
 
 var (
-	// changesNothing are the paths to which a POST only asks.
+	// changesNothing matches the paths for which a POST is read-only.
 	changesNothing = regexp.MustCompile(`/agent/|^/access/ticket`)
-	// stampsTime are the paths at which something is created that is known by its time stamp.
+	// stampsTime matches the paths that create something identified by its timestamp.
 	stampsTime = regexp.MustCompile(`/(upload|download-url|aplinfo|snapshot|vzdump)$`)
-	// randomKeys are the keys of a guest's configuration for which the lab draws values.
+	// randomKeys matches the keys of a guest's configuration for which the lab generates random
+	// values.
 	randomKeys = regexp.MustCompile(`^(net\d+|smbios1|vmgenid)$`)
 )
 
-// recorder is a proxy that keeps the requests that changed something.
+// recorder is a proxy that records the requests that changed something.
 type recorder struct {
 	target    *acctest.Target
 	transport http.RoundTripper
 
 	mu       sync.Mutex
 	requests []request
-	tasks    []string // of each request; empty where it started none.
+	tasks    []string // one per request; empty if it started no task.
 }
 
-// startRecorder becomes the target's endpoint.
+// startRecorder starts a recorder and makes it the target's endpoint.
 func startRecorder(t *testing.T, target *acctest.Target) *recorder {
 	t.Helper()
 
@@ -55,7 +56,8 @@ func startRecorder(t *testing.T, target *acctest.Target) *recorder {
 	return r
 }
 
-// RoundTrip passes changes on one at a time, so that they are recorded in the order in which the lab got them.
+// RoundTrip forwards changes one at a time, so that they are recorded in the order the lab received
+// them.
 func (r *recorder) RoundTrip(sent *http.Request) (*http.Response, error) {
 	path := strings.TrimPrefix(sent.URL.EscapedPath(), apiPrefix)
 	if sent.Method == http.MethodGet || changesNothing.MatchString(path) {
@@ -80,7 +82,7 @@ func (r *recorder) RoundTrip(sent *http.Request) (*http.Response, error) {
 	content, err := peek(&response.Body)
 	task, secret := generated(content)
 	if task != "" && !at.IsZero() {
-		_ = r.target.Hand.Wait(sent.Context(), task) // The provider sees how it ended.
+		_ = r.target.Hand.Wait(sent.Context(), task) // The provider checks the result.
 	}
 	kept := request{Method: sent.Method, Path: strings.TrimSuffix(path+"?"+withoutDigest(sent.URL.RawQuery), "?"), Secret: secret, At: at}
 	if kind := sent.Header.Get("Content-Type"); strings.HasPrefix(kind, "multipart/") {
@@ -103,7 +105,7 @@ func peek(body *io.ReadCloser) ([]byte, error) {
 	return content, err
 }
 
-// withoutDigest drops the digest of what was read, which covers values that each lab draws anew.
+// withoutDigest drops the digest parameter, which covers values that differ in each lab.
 func withoutDigest(form string) string {
 	return strings.Join(slices.DeleteFunc(strings.Split(form, "&"), func(pair string) bool { return strings.HasPrefix(pair, "digest=") }), "&")
 }
@@ -123,8 +125,8 @@ func (r *recorder) recorded(t *testing.T) []request {
 	return succeeded
 }
 
-// pinRandomValues adds a request for each guest that sets the MAC addresses and UUIDs which
-// it has in this lab: before its first start, so that nothing is left pending.
+// pinRandomValues adds a request for each guest that sets the MAC addresses and UUIDs it has in
+// this lab. The request precedes the guest's first start, so that nothing is left pending.
 func pinRandomValues(t *testing.T, target *acctest.Target, requests []request) []request {
 	t.Helper()
 

@@ -24,13 +24,13 @@ type example struct {
 	Name          string
 	Configuration string
 	Variables     json.RawMessage
-	// Version is that of Proxmox VE, empty for the lab's default.
+	// Version is the Proxmox VE version, or empty for the lab's default.
 	Version string
 	// Provider has the expressions of provider settings that the example needs.
 	Provider map[string]string
 	State    json.RawMessage
 	Requests []request
-	// Guests has the node and power state of each guest by its id, after the apply.
+	// Guests has the node and power state of each guest after the apply, by VMID.
 	Guests map[int]string
 }
 

@@ -23,7 +23,7 @@ const (
 	apiPrefix = "/api2/json"
 	formType  = "application/x-www-form-urlencoded"
 	labSpeed  = 500
-	// bootTime is more than a guest of the lab takes to have an agent and addresses.
+	// bootTime is longer than a lab guest needs to start its agent and get addresses.
 	bootTime = time.Minute
 )
 
@@ -32,14 +32,14 @@ type request struct {
 	Method string
 	// Path is below /api2/json, with the query.
 	Path string
-	// Form is the body, unless it is an Upload of a content Type.
+	// Form is the body, except for an upload, which has Upload and its content type in Type.
 	Form   string `json:",omitempty"`
 	Type   string `json:",omitempty"`
 	Upload []byte `json:",omitempty"`
 	// Secret is what the lab generated for the response: a token's secret, or a lock's.
 	Secret string `json:",omitempty"`
-	// At is the time stamp of the file, snapshot or backup that it created. States tell by
-	// it whether that is still the same one.
+	// At is the timestamp of the file, snapshot or backup that the request created. States use it
+	// to detect whether that object was replaced.
 	At time.Time `json:",omitzero"`
 }
 
@@ -93,7 +93,7 @@ func replay(t *testing.T, target *acctest.Target, requests []request) (renamed [
 	return renamed
 }
 
-// signAsRoot signs a request with a new ticket of root@pam, who may do what no token may.
+// signAsRoot authenticates a request with a new ticket for root@pam, who may do what no token may.
 func signAsRoot(t *testing.T, target *acctest.Target, sent *http.Request) {
 	t.Helper()
 
@@ -104,7 +104,7 @@ func signAsRoot(t *testing.T, target *acctest.Target, sent *http.Request) {
 	sent.Header.Set("CSRFPreventionToken", login["CSRFPreventionToken"].(string))
 }
 
-// generated returns the task id or the secret in a response.
+// generated returns the task ID or the secret in a response.
 func generated(response []byte) (task, secret string) {
 	var token struct{ Data struct{ Value string } }
 	if json.Unmarshal(response, &token) == nil {
@@ -117,7 +117,8 @@ func generated(response []byte) (task, secret string) {
 	return "", text.Data
 }
 
-// settle waits until the HA manager has put the guests where they were, and they have booted.
+// settle waits until the HA manager has placed the guests on their recorded nodes and they have
+// booted.
 func settle(t *testing.T, target *acctest.Target, want map[int]string) {
 	t.Helper()
 

@@ -13,13 +13,14 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 )
 
-// TestAccReleasedSeeds applies the seeds of each release anew: the same input uploads the same bytes.
+// TestAccReleasedSeeds applies each release's seeds again. The same input must upload the same
+// bytes.
 func TestAccReleasedSeeds(t *testing.T) {
 	t.Parallel()
 
 	eachRelease(t, func(t *testing.T, release string) {
 		e := exampleOf(t, release, "configurations/seeds.tf")
-		// What a later release has added is in that release's recording only.
+		// Seeds that a later release added appear only in that release's recording.
 		for _, each := range load[[]example](t, release, examplesFile) {
 			if each.Name == "configurations/seeds-any-format.tf" {
 				e.Configuration, e.Requests = e.Configuration+each.Configuration, append(e.Requests, each.Requests...)

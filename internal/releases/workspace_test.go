@@ -16,8 +16,8 @@ import (
 	"terraform-provider-proxmox/internal/provider"
 )
 
-// write puts an example into a workspace as it is. An override file points each of its
-// provider blocks at the target.
+// write copies an example unchanged into a workspace. An override file points each of its provider
+// blocks at the target.
 func (e example) write(t *testing.T, workspace *cli.Workspace, target *acctest.Target) {
 	t.Helper()
 
@@ -43,7 +43,7 @@ func (e example) write(t *testing.T, workspace *cli.Workspace, target *acctest.T
 	writeFile(t, workspace.Dir(), "terraform.tfvars.json", e.Variables)
 }
 
-// overrides are the endpoint, the credentials, and the defaults that a provider block lacks.
+// overrides returns the endpoint, the credentials, and the defaults that a provider block lacks.
 func (e example) overrides(block *hclsyntax.Body, target *acctest.Target) map[string]string {
 	values := map[string]string{
 		"vmid_range": "{ first = 20000, last = 20999 }",
@@ -73,7 +73,7 @@ func (e example) overrides(block *hclsyntax.Body, target *acctest.Target) map[st
 	return values
 }
 
-// blocks are the bodies of the configuration's top-level blocks of a type.
+// blocks returns the bodies of the configuration's top-level blocks of a type.
 func (e example) blocks(t *testing.T, kind string) []*hclsyntax.Body {
 	t.Helper()
 
@@ -90,8 +90,8 @@ func (e example) blocks(t *testing.T, kind string) []*hclsyntax.Body {
 	return bodies
 }
 
-// open returns a lab that holds what the example's state describes, and a workspace with
-// that state and the provider of this tree.
+// open returns a lab that contains what the example's state describes, and a workspace with that
+// state and the provider from this tree.
 func (e example) open(t *testing.T) (*acctest.Target, *cli.Workspace) {
 	t.Helper()
 
@@ -104,7 +104,7 @@ func (e example) open(t *testing.T) (*acctest.Target, *cli.Workspace) {
 
 	renamed := replay(t, target, e.Requests)
 	settle(t, target, e.Guests)
-	// OpenTofu finds the provider at another registry than the Terraform that recorded the state.
+	// OpenTofu uses a different registry than the Terraform that recorded the state.
 	registry, _, _ := strings.Cut(provider.Address, "/")
 	renamed = append(renamed, registry, cmp.Or(os.Getenv("TF_ACC_PROVIDER_HOST"), registry))
 	writeFile(t, workspace.Dir(), "terraform.tfstate", []byte(strings.NewReplacer(renamed...).Replace(string(e.State))))

@@ -1,5 +1,5 @@
-// Package cli runs the real Terraform or OpenTofu binary on a configuration in
-// a folder of its own, with the provider as it was built from this tree.
+// Package cli runs the real Terraform or OpenTofu binary on a configuration in its own directory,
+// with the provider built from this tree.
 package cli
 
 import (
@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// Workspace is one folder with a configuration and its state.
+// Workspace is a directory with a configuration and its state.
 type Workspace struct {
 	dir    string
 	binary string
@@ -26,9 +26,9 @@ type Workspace struct {
 	attach string
 }
 
-// Options say what a workspace runs.
+// Options configures a workspace.
 type Options struct {
-	// Dir is an empty or absent folder.
+	// Dir is an empty or nonexistent directory.
 	Dir string
 	// CLI is the path of terraform or tofu.
 	CLI string
@@ -39,25 +39,25 @@ type Options struct {
 	Source string
 	// Env is added to this process's environment.
 	Env []string
-	// Output, when set, receives what the CLI prints, as it prints it.
+	// Output, if set, receives the CLI's output as it is printed.
 	Output func([]byte)
-	// Here, when set, changes configurations before they are written.
+	// Here, if set, transforms configurations before they are written.
 	Here func(string) string
-	// Attach, when set, is where the provider is served already, as TF_REATTACH_PROVIDERS
-	// names it: [Workspace.Run] spares itself the starts of its process, which cost more
-	// than all that it does. Where the provider's environment matters it is started.
+	// Attach, if set, is the TF_REATTACH_PROVIDERS value of a provider that is already running. It
+	// saves [Workspace.Run] from starting provider processes, which costs more than all their work.
+	// A process is still started if the provider's environment matters.
 	Attach string
 }
 
-// New prepares a folder. The CLI finds the provider by dev_overrides, so that
-// nothing is downloaded and no init is needed.
+// New prepares a directory. The CLI finds the provider through dev_overrides, so nothing is
+// downloaded and no init is needed.
 func New(o Options) (*Workspace, error) {
 	if err := os.MkdirAll(o.Dir, 0o750); err != nil {
 		return nil, err
 	}
 
-	// A copy under the folder tells this workspace's provider process from
-	// every other one on the machine.
+	// A copy of the binary in the directory distinguishes this workspace's provider process from
+	// all others on the machine.
 	bin := filepath.Join(o.Dir, "bin")
 	if err := os.MkdirAll(bin, 0o750); err != nil {
 		return nil, err
@@ -84,9 +84,9 @@ func New(o Options) (*Workspace, error) {
 	}, nil
 }
 
-// Forget removes the variables of a prefix, such as PROXMOX_, from this process's
-// environment, and so from that of the commands that follow. What the user keeps
-// there for a real node would be mixed with what is set for the lab.
+// Forget removes the variables with a prefix, such as PROXMOX_, from the environment of this
+// process and thus of later commands. Otherwise the user's settings for a real node would mix with
+// those for the lab.
 func Forget(prefix string) error {
 	for _, entry := range os.Environ() {
 		name, _, _ := strings.Cut(entry, "=")
@@ -115,10 +115,10 @@ func linkOrCopy(from, to string) error {
 	return os.WriteFile(to, content, 0o700) //nolint:gosec // A program has to be executable.
 }
 
-// Dir is the workspace's folder.
+// Dir returns the workspace's directory.
 func (w *Workspace) Dir() string { return w.dir }
 
-// ProviderPath is the workspace's own copy of the provider's binary.
+// ProviderPath returns the path of the workspace's own copy of the provider binary.
 func (w *Workspace) ProviderPath() string {
 	return filepath.Join(w.dir, "bin", "terraform-provider-proxmox")
 }
@@ -132,13 +132,13 @@ func (w *Workspace) Write(configuration string) error {
 	return os.WriteFile(filepath.Join(w.dir, "main.tf"), []byte(configuration), 0o600)
 }
 
-// Setenv adds to the environment of the commands that follow, and of the provider.
+// Setenv adds a variable to the environment of later commands and of the provider.
 func (w *Workspace) Setenv(name, value string) {
 	w.env = append(w.env, name+"="+value)
 	w.attach = ""
 }
 
-// ExitError is a command that ended with a status other than 0.
+// ExitError reports a command that exited with a nonzero status.
 type ExitError struct {
 	Command string
 	Code    int
@@ -147,10 +147,10 @@ type ExitError struct {
 
 // Error implements error.
 func (e *ExitError) Error() string {
-	return fmt.Sprintf("%s ended with %d:\n%s", e.Command, e.Code, e.Output)
+	return fmt.Sprintf("%s exited with status %d:\n%s", e.Command, e.Code, e.Output)
 }
 
-// Run runs one command to its end and returns what it printed, errors included.
+// Run runs a command to completion and returns its combined output.
 func (w *Workspace) Run(ctx context.Context, args ...string) (string, error) {
 	env := w.env
 	if w.attach != "" {
@@ -164,17 +164,17 @@ func (w *Workspace) Run(ctx context.Context, args ...string) (string, error) {
 	return process.Wait()
 }
 
-// Apply applies without asking.
+// Apply runs apply with -auto-approve.
 func (w *Workspace) Apply(ctx context.Context, extra ...string) (string, error) {
 	return w.Run(ctx, append([]string{"apply", "-auto-approve"}, extra...)...)
 }
 
-// Destroy destroys without asking.
+// Destroy runs destroy with -auto-approve.
 func (w *Workspace) Destroy(ctx context.Context, extra ...string) (string, error) {
 	return w.Run(ctx, append([]string{"destroy", "-auto-approve"}, extra...)...)
 }
 
-// Plan plans and tells whether there is anything to do.
+// Plan runs plan and reports whether there are changes.
 func (w *Workspace) Plan(ctx context.Context, extra ...string) (changes bool, output string, err error) {
 	output, err = w.Run(ctx, append([]string{"plan", "-detailed-exitcode"}, extra...)...)
 	var exit *ExitError
@@ -185,8 +185,8 @@ func (w *Workspace) Plan(ctx context.Context, extra ...string) (changes bool, ou
 	return false, output, err
 }
 
-// HasActions reports whether the CLI knows action blocks, and list blocks with
-// `query`: Terraform does from 1.14 on, OpenTofu does not.
+// HasActions reports whether the CLI supports action blocks, and list blocks with `query`.
+// Terraform does since 1.14; OpenTofu does not.
 func (w *Workspace) HasActions(ctx context.Context) bool {
 	output, err := w.Run(ctx, "version")
 	var major, minor int
@@ -200,7 +200,7 @@ func (w *Workspace) HasActions(ctx context.Context) bool {
 	return major > 1 || major == 1 && minor >= 14
 }
 
-// Process is a command that was started.
+// Process is a started command.
 type Process struct {
 	name     string
 	provider string // the path of its binary.
@@ -208,7 +208,7 @@ type Process struct {
 	output   *recorder
 }
 
-// Start starts a command, whose provider is always a process of its own.
+// Start starts a command. Its provider always runs as a separate process.
 func (w *Workspace) Start(ctx context.Context, args ...string) (*Process, error) {
 	return w.start(ctx, w.env, args...)
 }
@@ -229,13 +229,13 @@ func (w *Workspace) start(ctx context.Context, env []string, args ...string) (*P
 	return &Process{name: filepath.Base(w.binary) + " " + args[0], provider: w.ProviderPath(), cmd: cmd, output: output}, nil
 }
 
-// Interrupt does what Ctrl-C does to the CLI.
+// Interrupt sends the CLI the same signal as Ctrl-C.
 func (p *Process) Interrupt() error { return p.cmd.Process.Signal(os.Interrupt) }
 
-// Output is what was printed so far.
+// Output returns the output so far.
 func (p *Process) Output() string { return p.output.String() }
 
-// Wait waits for the command's end and returns what it printed.
+// Wait waits for the command to exit and returns its output.
 func (p *Process) Wait() (string, error) {
 	err := p.cmd.Wait()
 	output := p.output.String()
@@ -247,13 +247,13 @@ func (p *Process) Wait() (string, error) {
 	return output, err
 }
 
-// CPU is the time that processors worked for the command, once it has ended, and
-// for the provider's processes, which it has started and waited for.
+// CPU returns the CPU time of the finished command, including the provider processes that it
+// started and waited for.
 func (p *Process) CPU() time.Duration {
 	return p.cmd.ProcessState.UserTime() + p.cmd.ProcessState.SystemTime()
 }
 
-// recorder keeps what is printed and can be read while the command runs.
+// recorder collects output and can be read while the command runs.
 type recorder struct {
 	mu  sync.Mutex
 	buf bytes.Buffer

@@ -1,3 +1,3 @@
-// Package course takes a VM and a container through their whole life on each type of
-// storage, by the provider and against the lab. It has tests only.
+// Package course runs a VM and a container through their whole life cycle on each storage type,
+// with the provider against the lab. It contains only tests.
 package course

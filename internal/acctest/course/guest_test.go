@@ -10,7 +10,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// kind is how a VM or a container is configured.
+// kind holds the names that differ between a VM's and a container's configuration.
 type kind struct{ resource, volumes, dataSlot string }
 
 var (
@@ -23,14 +23,14 @@ const (
 	copyVMID = 20001
 )
 
-// managed is a resource with the configuration that was last applied, nil for none.
+// managed is a resource with its last applied configuration, which is nil if there is none.
 type managed struct {
 	*protocol.Resource
 
 	config protocol.Object
 }
 
-// apply plans a configuration and applies it, unless the plan refuses it.
+// apply plans a configuration and applies it, unless the plan fails.
 func (m *managed) apply(t *testing.T, config protocol.Object) outcome {
 	t.Helper()
 
@@ -45,7 +45,7 @@ func (m *managed) apply(t *testing.T, config protocol.Object) outcome {
 	return outcome{diagnostics: diagnostics}
 }
 
-// guest is a VM or a container with what was made of it.
+// guest is a VM or a container, with its snapshots and restored copy.
 type guest struct {
 	lab                  *protocol.Lab
 	kind                 kind
@@ -53,7 +53,7 @@ type guest struct {
 
 	original, restored *managed
 	snapshots          []*managed
-	// data names what the data volume holds, wherever it is.
+	// data identifies the content of the data volume, wherever it is stored.
 	data string
 }
 
@@ -69,7 +69,8 @@ func newGuest(t *testing.T, version string, k kind, storageType string) *guest {
 	}
 }
 
-// wantSettled wants an empty plan of all that exists, and the data where the guests have it.
+// wantSettled checks that all existing resources plan empty, and that the guests still have their
+// data.
 func (g *guest) wantSettled(t *testing.T, after string) {
 	t.Helper()
 
@@ -115,7 +116,7 @@ func (g *guest) create(t *testing.T) outcome {
 	return result
 }
 
-// step is what is done to a guest.
+// step is an operation on a guest.
 type step = func(*guest, *testing.T) outcome
 
 func onlyVM(do step) step {
@@ -127,7 +128,7 @@ func onlyVM(do step) step {
 	}
 }
 
-// withSnapshot is a step for the guests whose snapshot was not refused.
+// withSnapshot restricts a step to guests whose snapshot succeeded.
 func withSnapshot(do step) step {
 	return func(g *guest, t *testing.T) outcome {
 		if len(g.snapshots) == 0 {
@@ -137,7 +138,7 @@ func withSnapshot(do step) step {
 	}
 }
 
-// with is a copy of an object with one attribute changed.
+// with returns a copy of an object with one attribute changed.
 func with(o protocol.Object, name string, value any) protocol.Object {
 	o = maps.Clone(o)
 	o[name] = value
@@ -191,7 +192,7 @@ func destroyAll(t *testing.T, all ...*managed) outcome {
 	return outcome{}
 }
 
-// invoke plans an action and invokes it, unless the plan refuses it.
+// invoke plans an action and invokes it, unless the plan fails.
 func (g *guest) invoke(t *testing.T, action string, block protocol.Object) outcome {
 	t.Helper()
 
@@ -202,7 +203,7 @@ func (g *guest) invoke(t *testing.T, action string, block protocol.Object) outco
 	return outcome{diagnostics: diagnostics}
 }
 
-// rollBack takes the guest back to a smaller data volume, which one apply grows again.
+// rollBack rolls the guest back to a smaller data volume, which a single apply grows again.
 func rollBack(name string) step {
 	return func(g *guest, t *testing.T) outcome {
 		result := g.invoke(t, "proxmox_rollback", protocol.Object{"vmid": vmid, "snapshot": name})
@@ -222,7 +223,7 @@ func (g *guest) backUp(t *testing.T) outcome {
 	return g.invoke(t, "proxmox_backup", protocol.Object{"vmid": vmid, "storage": "local"})
 }
 
-// volumes are the ids of what a storage of a node holds of the guests.
+// volumes returns the IDs of the guests' volumes on a node's storage.
 func (g *guest) volumes(t *testing.T, node, storage string) (ids []string) {
 	t.Helper()
 
@@ -239,7 +240,7 @@ func (g *guest) volumes(t *testing.T, node, storage string) (ids []string) {
 	return ids
 }
 
-// restore makes a copy beside the original, with its configuration.
+// restore restores a copy next to the original, with the same configuration.
 func (g *guest) restore(t *testing.T) outcome {
 	backups := g.volumes(t, "pve3", "local")
 	if len(backups) != 1 {
@@ -254,7 +255,7 @@ func (g *guest) restore(t *testing.T) outcome {
 	return g.restored.apply(t, config)
 }
 
-// destroy leaves no volume on any node.
+// destroy destroys the guests and checks that no volume remains on any node.
 func (g *guest) destroy(t *testing.T) outcome {
 	result := destroyAll(t, g.original, g.restored)
 	for _, node := range g.lab.Nodes() {

@@ -8,7 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// The types of storage that a guest lives on.
+// The storage types under test.
 const (
 	dir  = "dir"
 	thin = "lvmthin"
@@ -16,15 +16,15 @@ const (
 	rbd  = "rbd"
 )
 
-// refusal says on which types of storage the plan refuses a step, and with which word.
+// refusal lists the storage types on which the plan rejects a step, and a word from the error.
 type refusal struct {
 	vm, container []string
 	says          string
 }
 
-// life is what happens to a running guest with a system volume and a data volume. A step
-// is applied and followed by an empty plan, unless the table says that the plan refuses it.
-// A VM's disks in a directory are qcow2; a container's are raw and take no snapshots.
+// life lists the steps for a running guest with a system volume and a data volume. Each step must
+// apply and then plan empty, unless the table expects the plan to reject it. On a directory, a VM's
+// disks are qcow2, and a container's are raw and do not support snapshots.
 var life = []struct {
 	name    string
 	do      func(*guest, *testing.T) outcome
@@ -99,7 +99,7 @@ func live(t *testing.T, g *guest) {
 	}
 }
 
-// outcome is what came of a step: refused in the plan, or applied.
+// outcome is the result of a step: rejected by the plan, or applied.
 type outcome struct {
 	refused     bool
 	diagnostics protocol.Diagnostics

@@ -12,13 +12,14 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// Backup is a backup job of root's that is held in a phase.
+// Backup is a backup job, run by root, that is held in a phase.
 type Backup struct {
 	// Node defaults to pve1, Mode to snapshot.
 	Node, Mode string
 	VMID       int
 	Phase      pvelab.BackupPhase
-	// Params are further parameters of vzdump, such as storage, or vmid for a job of several guests.
+	// Params are additional vzdump parameters, such as storage, or vmid for a job with several
+	// guests.
 	Params map[string]string
 	// Log is written before the job's own lines.
 	Log []string
@@ -56,12 +57,12 @@ func (b Backup) Hold(t testing.TB, lab *pvelab.Lab) *HeldBackup {
 	}()
 	held := &HeldBackup{lab: lab, fault: fault, wait: sync.OnceValue(func() error { return <-result })}
 	if lab.Faults().Reached(running, fault) != nil {
-		t.Fatalf("the backup of guest %d ended without the phase %s: %v", b.VMID, b.Phase, held.wait())
+		t.Fatalf("the backup of guest %d ended without reaching the phase %s: %v", b.VMID, b.Phase, held.wait())
 	}
 	return held
 }
 
-// Finish lets the backup run to its end, which has to be a success.
+// Finish lets the backup complete, and fails the test if the backup fails.
 func (h *HeldBackup) Finish(t testing.TB) {
 	t.Helper()
 
@@ -71,8 +72,8 @@ func (h *HeldBackup) Finish(t testing.TB) {
 	}
 }
 
-// ReleaseWhenAwaited lets the backup go on once a client has listed a node's tasks so often that
-// it must be waiting. A client that does not wait finds it held until [HeldBackup.Finish].
+// ReleaseWhenAwaited releases the backup once a client has listed a node's tasks often enough that
+// it must be waiting. If no client waits, the backup stays held until [HeldBackup.Finish].
 func (h *HeldBackup) ReleaseWhenAwaited(t testing.TB) {
 	const awaited = 4
 	lists := func() int { return h.lab.Counters().Snapshot().Requests["GET /nodes/{node}/tasks"] }

@@ -7,8 +7,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// Inject adds a fault of calls, which lasts until it is removed or the test ends. The
-// test fails if the fault has not fired by then.
+// Inject adds an API fault, which lasts until it is removed or the test ends. The test fails if the
+// fault has not fired by then.
 func Inject(t testing.TB, lab *pvelab.Lab, fault pvelab.Fault) (remove func()) {
 	t.Helper()
 
@@ -25,8 +25,8 @@ func Inject(t testing.TB, lab *pvelab.Lab, fault pvelab.Fault) (remove func()) {
 	}
 }
 
-// InjectTask adds a fault of tasks and returns its id. The test fails if the fault has
-// not fired when the test ends. Faults.Remove forgets that it has: use Faults.Release.
+// InjectTask adds a task fault and returns its ID. The test fails if the fault has not fired when
+// the test ends. Use Faults.Release, because Faults.Remove discards the hit count.
 func InjectTask(t testing.TB, lab *pvelab.Lab, fault pvelab.TaskFault) int {
 	t.Helper()
 

@@ -1,5 +1,5 @@
-// Package labtest starts labs for tests, and holds what their clients were asked for
-// against the table of capabilities.
+// Package labtest starts labs for tests, and checks the privileges that the provider's calls
+// required against the table of capabilities.
 package labtest
 
 import (
@@ -11,10 +11,10 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// agent begins the provider's User-Agent: what a test does by hand is not looked at.
+// agent is the prefix of the provider's User-Agent. A test's direct API calls are not checked.
 const agent = "terraform-provider-proxmox"
 
-// Start starts a lab that ends with the test.
+// Start starts a lab and closes it when the test ends.
 func Start(t testing.TB, options pvelab.Options) *pvelab.Lab {
 	t.Helper()
 
@@ -34,7 +34,7 @@ func Start(t testing.TB, options pvelab.Options) *pvelab.Lab {
 	return lab
 }
 
-// EachVersion runs a test against each version of PVE that the lab plays.
+// EachVersion runs a test against each PVE version that the lab simulates.
 func EachVersion(t *testing.T, test func(t *testing.T, version string)) {
 	t.Helper()
 
@@ -46,8 +46,8 @@ func EachVersion(t *testing.T, test func(t *testing.T, version string)) {
 	}
 }
 
-// checkNeeds fails a test in which the provider made a call that needs a privilege
-// which no capability names.
+// checkNeeds fails the test if a call by the provider required a privilege that no capability
+// lists.
 func checkNeeds(t testing.TB, lab *pvelab.Lab) {
 	t.Helper()
 
@@ -57,7 +57,7 @@ func checkNeeds(t testing.TB, lab *pvelab.Lab) {
 		}
 		named := func(privilege string) bool { return len(privileges.Purposes(q.Path, privilege)) > 0 }
 		if !slices.ContainsFunc(strings.Split(q.Privileges, "|"), named) {
-			t.Errorf("a call of the provider needs %s on %s, which no capability names: add it to internal/privileges/table.go", q.Privileges, q.Path)
+			t.Errorf("a call by the provider requires %s on %s, which no capability lists: add it to internal/privileges/table.go", q.Privileges, q.Path)
 		}
 	}
 }

@@ -18,36 +18,38 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// Course is the life of one object, that each kind goes through.
+// Course describes the life cycle of one object. Every kind has one.
 type Course struct {
-	// Kind is the resource, and ID the object's in an import.
+	// Kind is the resource type, and ID the object's import ID.
 	Kind, ID string
-	// Versions are those of PVE that have it; nil is both. Version is the one at hand.
+	// Versions lists the PVE versions that support the kind; nil means both. version is the one
+	// under test.
 	Versions []string
 	version  proxmox.Version
-	// Before are calls by hand that make what the object names.
+	// Before lists direct API calls that create what the object refers to.
 	Before []Call
-	// Prepare does what takes more than calls; nil is nothing.
+	// Prepare, if set, does any setup that needs more than calls.
 	Prepare func(*testing.T, *protocol.Lab)
-	// Config is what it is made with; each of the changes is made to that in place.
+	// Config is the initial configuration. Each of changes is applied to it as an in-place update.
 	Config  protocol.Object
 	changes []protocol.Object
-	// Drift is a change by hand, which the attribute shows.
+	// drift is a manual change, and shows the attribute in which it appears.
 	drift Call
 	shows string
-	// Force is the call that puts that into force, where it takes one.
+	// force is the call that activates the manual change, if one is needed.
 	force Call
-	// Scope names the object, and what it names, for its privileges.
+	// scope names the object and what it refers to, for the paths of its privileges.
 	scope privileges.Scope
-	// Always is set for what there always is: it is never made, and no stranger's.
+	// always is set for an object that always exists, so it is never created and cannot conflict
+	// with an unmanaged one.
 	always bool
-	// Root is set for what PVE takes from root@pam alone.
+	// root is set if PVE accepts the calls only from root@pam.
 	root bool
-	// Told are attributes that an import cannot know.
+	// NotImported lists the attributes that an import cannot recover.
 	NotImported []string
 }
 
-// Call is one by hand.
+// Call is a direct API call, which bypasses the provider.
 type Call struct {
 	Method, Path string
 	Params       byhand.Params
@@ -63,7 +65,7 @@ func (c Call) Send(t *testing.T, lab *protocol.Lab) {
 	}
 }
 
-// interfere makes the change by hand.
+// interfere makes the manual change.
 func (c Course) interfere(t *testing.T, lab *protocol.Lab) {
 	t.Helper()
 	c.drift.Send(t, lab)
@@ -72,7 +74,7 @@ func (c Course) interfere(t *testing.T, lab *protocol.Lab) {
 	}
 }
 
-// Courses are those of all kinds, by the files that they are in.
+// Courses lists the courses of all kinds, one line per source file.
 var Courses = []Course{
 	aclCourse, groupCourse, poolCourse, realmCourse, directoryCourse, roleCourse, tokenCourse, userCourse,
 	NetworkCourse,
@@ -114,7 +116,8 @@ func each(t *testing.T, chosen []Course, test func(t *testing.T, c Course, lab *
 	}
 }
 
-// Settle applies without a word, and wants nothing left to do.
+// Settle applies a configuration, and checks that there are no diagnostics and that the next plan
+// is empty.
 func Settle(t *testing.T, lab *protocol.Lab, object *protocol.Resource, config protocol.Object) {
 	t.Helper()
 	if diagnostics := object.Apply(t, config); len(diagnostics) != 0 {
@@ -140,7 +143,7 @@ func WantSettled(t *testing.T, lab *protocol.Lab, object *protocol.Resource, con
 	}
 }
 
-// With is a configuration with some attributes changed.
+// With returns a copy of a configuration with some attributes changed.
 func With(config, change protocol.Object) protocol.Object {
 	changed := maps.Clone(config)
 	maps.Copy(changed, change)

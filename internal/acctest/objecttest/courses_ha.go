@@ -8,7 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 )
 
-// UnderHA puts guests of the lab under HA.
+// UnderHA adds two of the lab's guests to HA.
 var UnderHA = []Call{
 	{http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": "vm:9000", "state": "ignored"}},
 	{http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": "vm:9001", "state": "ignored"}},

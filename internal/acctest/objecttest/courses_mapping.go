@@ -36,7 +36,7 @@ var SharesCourse = Course{
 	changes: []protocol.Object{{"comment": "Common data"}, {"directories": []any{protocol.Object{"node": "pve1", "path": "/srv/a"}, protocol.Object{"node": "pve2", "path": "/srv/b"}}}},
 }
 
-// PlugGPUs gives the nodes the PCI devices that mappings name.
+// PlugGPUs adds to the nodes the PCI devices that the mappings refer to.
 func PlugGPUs(t *testing.T, lab *protocol.Lab) {
 	t.Helper()
 	for _, each := range []pvelab.PCIDevice{

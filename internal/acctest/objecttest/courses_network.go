@@ -16,7 +16,7 @@ var (
 	Reload = Call{http.MethodPut, NetworkPath, nil}
 	// Port adds a network card to pve1.
 	Port = Call{http.MethodPost, NetworkPath, byhand.Params{"iface": "eth1", "type": "eth"}}
-	// Mine is an interface that somebody has made by hand, and not applied.
+	// Mine creates an interface manually, without applying it.
 	Mine = Call{http.MethodPost, NetworkPath, byhand.Params{"iface": "vmbr9", "type": "bridge", "autostart": 1}}
 )
 

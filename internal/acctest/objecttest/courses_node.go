@@ -49,7 +49,7 @@ var (
 	}
 )
 
-// Register makes the account that nodes take, which root@pam alone may.
+// Register creates the default ACME account, which only root@pam may do.
 func Register(t *testing.T, lab *protocol.Lab) {
 	t.Helper()
 	root, err := byhand.Login(t.Context(), lab.URL(), "root@pam", lab.RootPassword(), lab.CAPEM())
@@ -57,7 +57,8 @@ func Register(t *testing.T, lab *protocol.Lab) {
 	protocol.Must(t, root.Task(t.Context(), http.MethodPost, "/cluster/acme/account", byhand.Params{"contact": "a@example.com"}))
 }
 
-// Signed is a certificate that has signed itself, and its key. Only ours name the lab's address.
+// Signed returns a self-signed certificate and its key. The certificate includes the lab's address,
+// unless name starts with "other".
 func Signed(t *testing.T, name string) (certificate, key string) {
 	t.Helper()
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

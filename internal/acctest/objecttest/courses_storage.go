@@ -24,7 +24,7 @@ var BackupCourse = Course{
 	drift: Call{http.MethodPut, "/cluster/backup/nightly", byhand.Params{"prune-backups": "keep-daily=1"}}, shows: "retention",
 }
 
-// Theirs makes a guest with a volume that can be replicated.
+// Theirs creates an unmanaged guest with a volume that can be replicated.
 var Theirs = []Call{{http.MethodPost, "/nodes/pve1/qemu", byhand.Params{"vmid": 110, "scsi0": "local-zfs:1"}}}
 
 // ReplicationCourse is the course of a replication job.
@@ -46,5 +46,5 @@ var storageCourse = Course{
 		{"enabled": false, "nfs": protocol.Object{"server": "192.0.2.1", "export": "/srv/pve"}},
 	},
 	drift: Call{http.MethodPut, "/storage/nas", byhand.Params{"disable": 1}}, shows: "enabled",
-	NotImported: []string{"shared"}, // PVE says so of an import.
+	NotImported: []string{"shared"}, // An import reads the value that PVE reports.
 }

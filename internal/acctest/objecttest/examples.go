@@ -9,12 +9,12 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 )
 
-// own gives what the examples make names that nothing else on a node has.
+// own renames the objects in the examples so that they do not collide with anything on a node.
 var own = strings.NewReplacer(
 	`"prod"`, `"acc-prod"`, `"Operator"`, `"acc-Operator"`, `"operators"`, `"acc-operators"`, `"staff"`, `"acc-staff"`,
 	`"sso"`, `"acc-sso"`, `"directory"`, `"acc-directory"`, `"auditors"`, `"acc-auditors"`, `"@auditors"`, `"@acc-auditors"`, `"ann@`, `"acc-ann@`, `"ci@`, `"acc-ci@`, `"backup@`, `"acc-backup@`,
 	"ephemeral = true\n}\n\nresource \"proxmox_realm\"", "ephemeral = true\n  default = \"secret\"\n}\n\nresource \"proxmox_realm\"",
-	// Addresses stay.
+	// Resource addresses stay the same.
 	`"proxmox_realm" "sso"`, `"proxmox_realm" "sso"`, `"proxmox_realm" "directory"`, `"proxmox_realm" "directory"`,
 	`"proxmox_group" "operators"`, `"proxmox_group" "operators"`, `"proxmox_group" "staff"`, `"proxmox_group" "staff"`,
 	`"proxmox_group" "auditors"`, `"proxmox_group" "auditors"`, `"proxmox_acl" "auditors"`, `"proxmox_acl" "auditors"`, `"proxmox_pool" "prod"`, `"proxmox_pool" "prod"`,

@@ -11,7 +11,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// Imported is an object that is there.
+// Imported imports an existing object.
 func Imported(t *testing.T, lab *protocol.Lab, kind, id string) *protocol.Resource {
 	t.Helper()
 	object, diagnostics := lab.Import(t, kind, id, nil)
@@ -41,7 +41,7 @@ func Created(t *testing.T, lab *protocol.Lab, kind string, config protocol.Objec
 	return object
 }
 
-// StoredObject is an object as PVE has it.
+// StoredObject reads an object directly from PVE.
 func StoredObject(t *testing.T, lab *protocol.Lab, path string) (object map[string]any) {
 	t.Helper()
 	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodGet, path, nil, &object))
@@ -54,13 +54,13 @@ func Post(t *testing.T, lab *protocol.Lab, path string, params byhand.Params) {
 	Call{http.MethodPost, path, params}.Send(t, lab)
 }
 
-// Put implements [settings.Place].
+// Put sends a PUT request outside the provider.
 func Put(t *testing.T, lab *protocol.Lab, path string, params byhand.Params) {
 	t.Helper()
 	Call{http.MethodPut, path, params}.Send(t, lab)
 }
 
-// ImportInNextRun imports an object in a run of its own.
+// ImportInNextRun imports an object in a new run.
 func ImportInNextRun(t *testing.T, lab *protocol.Lab, kind, id string) *protocol.Resource {
 	t.Helper()
 	lab.NextRun(t)
@@ -71,7 +71,7 @@ func ImportInNextRun(t *testing.T, lab *protocol.Lab, kind, id string) *protocol
 	return object
 }
 
-// PlanOf returns what the plan of a configuration says in a run of its own.
+// PlanOf plans a configuration in a new run and returns the diagnostics.
 func PlanOf(t *testing.T, lab *protocol.Lab, object *protocol.Resource, config protocol.Object) protocol.Diagnostics {
 	t.Helper()
 	lab.NextRun(t)
@@ -85,7 +85,7 @@ func GuestLab(t *testing.T) *protocol.Lab {
 	return protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{"vmid_range": protocol.Object{"first": 20000, "last": 20099}, "defaults": protocol.Object{"node": "pve1"}})
 }
 
-// After is a preparation by plain calls.
+// After returns a setup function that sends direct API calls.
 func After(calls ...Call) func(*testing.T, *protocol.Lab) protocol.Object {
 	return func(t *testing.T, lab *protocol.Lab) protocol.Object {
 		t.Helper()
@@ -96,15 +96,15 @@ func After(calls ...Call) func(*testing.T, *protocol.Lab) protocol.Object {
 	}
 }
 
-// Creating is the POST request that creates an object.
+// Creating returns the POST request that creates an object.
 func Creating(path string, params byhand.Params) Call { return Call{http.MethodPost, path, params} }
 
-// Converge plans a configuration and applies it as the CLI does. The problem is why the plan
-// has refused it, or else what went wrong afterwards.
+// Converge plans a configuration and applies it as the CLI does. problem is the reason that the
+// plan rejected it, or else what went wrong afterward.
 func Converge(t *testing.T, lab *protocol.Lab, kind string, object *protocol.Resource, config protocol.Object) (accepted bool, problem string) {
 	t.Helper()
 	nextRun := func() {
-		if kind == "proxmox_volume" { // A run refuses a second plan of one name. Others save the login.
+		if kind == "proxmox_volume" { // A run rejects a second plan for the same volume name. Other kinds skip the new run to save a login.
 			lab.NextRun(t)
 		}
 	}

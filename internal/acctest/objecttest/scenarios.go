@@ -14,8 +14,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// Run takes the courses of some kinds through every scenario, on each version of PVE that has
-// the kind. A kind without a course fails.
+// Run runs every scenario with the courses of the given kinds, on each PVE version that supports
+// the kind. A kind without a course fails the test.
 func Run(t *testing.T, kinds []*objects.Kind) {
 	t.Helper()
 	var chosen []Course
@@ -28,8 +28,8 @@ func Run(t *testing.T, kinds []*objects.Kind) {
 	}
 	for name, check := range map[string]func(*testing.T, []Course){
 		"Course":          checkCourse,
-		"Stranger":        checkStranger,
-		"LostAnswers":     checkLostAnswers,
+		"Unmanaged":       checkStranger,
+		"LostResponses":   checkLostAnswers,
 		"Killed":          checkKilled,
 		"LeastPrivilege":  checkLeastPrivilege,
 		"RefreshTogether": checkRefreshTogether,
@@ -42,8 +42,8 @@ func Run(t *testing.T, kinds []*objects.Kind) {
 	}
 }
 
-// checkCourse makes each object, changes it in place and back, puts right what somebody has
-// changed, imports it, and deletes it.
+// checkCourse creates each object, updates it in place and back, corrects drift, imports it, and
+// deletes it.
 func checkCourse(t *testing.T, chosen []Course) {
 	each(t, chosen, func(t *testing.T, c Course, lab *protocol.Lab) {
 		object := lab.Manage(t, c.Kind)
@@ -51,7 +51,7 @@ func checkCourse(t *testing.T, chosen []Course) {
 		for _, change := range c.changes {
 			plan, diagnostics := object.Plan(t, With(c.Config, change))
 			if plan == nil || plan.Empty() || len(plan.Replace) != 0 {
-				t.Fatalf("%v is no change in place: %s", change, diagnostics)
+				t.Fatalf("%v is not an in-place update: %s", change, diagnostics)
 			}
 			Settle(t, lab, object, With(c.Config, change))
 			Settle(t, lab, object, c.Config)
@@ -61,7 +61,7 @@ func checkCourse(t *testing.T, chosen []Course) {
 			lab.NextRun(t)
 			object.Refresh(t)
 			if plan, _ := object.Plan(t, c.Config); !slices.Equal(plan.Changes(t), []string{c.shows}) {
-				t.Errorf("what somebody changed shows in %v", plan.Changes(t))
+				t.Errorf("the drift shows in %v", plan.Changes(t))
 			}
 			Settle(t, lab, object, c.Config)
 		}
@@ -77,7 +77,7 @@ func checkCourse(t *testing.T, chosen []Course) {
 			}
 			for name, value := range object.State {
 				if fmt.Sprint(value) != fmt.Sprint(imported.State[name]) && !slices.Contains(c.NotImported, name) {
-					t.Errorf("%s is imported as %v, and is %v", name, imported.State[name], value)
+					t.Errorf("%s is imported as %v, want %v", name, imported.State[name], value)
 				}
 			}
 		}
@@ -85,12 +85,12 @@ func checkCourse(t *testing.T, chosen []Course) {
 	})
 }
 
-// checkStranger refuses what exists already, in the plan and in the apply, and to delete
-// what is another one.
+// checkStranger checks that both plan and apply refuse to create an object that already exists, and
+// that an object which changed since it was last read is not deleted.
 func checkStranger(t *testing.T, chosen []Course) {
 	each(t, chosen, func(t *testing.T, c Course, lab *protocol.Lab) {
 		if c.always {
-			t.Skip("it is nobody's")
+			t.Skip("the object always exists")
 		}
 		early := lab.Manage(t, c.Kind)
 		planned, diagnostics := early.Plan(t, c.Config)
@@ -101,7 +101,7 @@ func checkStranger(t *testing.T, chosen []Course) {
 		object := lab.Manage(t, c.Kind)
 		Settle(t, lab, object, c.Config)
 		if anew, diagnostics := lab.Manage(t, c.Kind).Plan(t, c.Config); anew == nil || !strings.Contains(diagnostics.String(), "terraform untaint") {
-			t.Errorf("one that is tainted cannot be made anew: %s", diagnostics)
+			t.Errorf("a tainted object cannot be recreated: %s", diagnostics)
 		}
 		lab.NextRun(t)
 		_, diagnostics = lab.Manage(t, c.Kind).Plan(t, c.Config)
@@ -119,7 +119,7 @@ func checkStranger(t *testing.T, chosen []Course) {
 	})
 }
 
-// checkLostAnswers loses each answer of each change, and each call on its way.
+// checkLostAnswers drops each request and each response of every change.
 func checkLostAnswers(t *testing.T, chosen []Course) {
 	each(t, chosen, func(t *testing.T, c Course, lab *protocol.Lab) {
 		steps := []protocol.Object{c.Config, nil}
@@ -152,12 +152,12 @@ func checkLostAnswers(t *testing.T, chosen []Course) {
 	})
 }
 
-// checkKilled forgets what a run has made, as one does that is killed: the next one says how
-// to have it.
+// checkKilled discards the state of a run, as a kill does. The next run must explain how to import
+// the object.
 func checkKilled(t *testing.T, chosen []Course) {
 	each(t, chosen, func(t *testing.T, c Course, lab *protocol.Lab) {
 		if c.always {
-			t.Skip("the next run does it again")
+			t.Skip("the next run simply applies it again")
 		}
 		Settle(t, lab, lab.Manage(t, c.Kind), c.Config)
 		lab.NextRun(t)
@@ -174,12 +174,12 @@ func checkKilled(t *testing.T, chosen []Course) {
 	})
 }
 
-// checkLeastPrivilege goes through a life with exactly the privileges that the guide tells,
-// and wants an error that names the one which is taken away.
+// checkLeastPrivilege runs a life cycle with exactly the documented privileges. It then removes
+// each one in turn, and expects an error that names it.
 func checkLeastPrivilege(t *testing.T, chosen []Course) {
 	each(t, chosen, func(t *testing.T, c Course, lab *protocol.Lab) {
 		if c.root {
-			t.Skip("no privilege suffices")
+			t.Skip("only root@pam may manage this kind")
 		}
 		capability, _ := privileges.CapabilityOf(strings.TrimPrefix(c.Kind, "proxmox_"))
 		isUsed := func(name string) bool {
@@ -223,8 +223,8 @@ func checkLeastPrivilege(t *testing.T, chosen []Course) {
 	})
 }
 
-// checkRefreshTogether reads a hundred of a kind with a few calls, where PVE has a list that
-// tells all.
+// checkRefreshTogether checks that a hundred refreshes need no more calls than one, if PVE's list
+// has all the data.
 func checkRefreshTogether(t *testing.T, chosen []Course) {
 	each(t, chosen, func(t *testing.T, c Course, lab *protocol.Lab) {
 		object := lab.Manage(t, c.Kind)
@@ -245,14 +245,14 @@ func checkRefreshTogether(t *testing.T, chosen []Course) {
 		t.Logf("%s: %d calls for one, %d for a hundred", c.Kind, one, hundred)
 		i := slices.IndexFunc(provider.ObjectKinds(), func(k *objects.Kind) bool { return "proxmox_"+k.Name == c.Kind })
 		if kind := provider.ObjectKinds()[i]; kind.Lookup != objects.ItemAlways && kind.Calls == nil && hundred > one {
-			t.Errorf("one takes %d calls, and a hundred %d", one, hundred)
+			t.Errorf("one refresh takes %d calls, but a hundred take %d", one, hundred)
 		}
 		Settle(t, lab, object, nil)
 	})
 }
 
-// checkUnknown plans each object, a new one and one that is there, with one attribute after
-// the other that is known only after the apply, in its groups, too.
+// checkUnknown plans each object, both new and existing, with each attribute in turn unknown until
+// apply, including nested ones.
 func checkUnknown(t *testing.T, chosen []Course) {
 	each(t, chosen, func(t *testing.T, c Course, lab *protocol.Lab) {
 		object := lab.Manage(t, c.Kind)

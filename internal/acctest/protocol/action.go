@@ -14,8 +14,7 @@ func (s *Server) InvokeAction(t testing.TB, name string, block Object) (progress
 	return s.InterruptAction(t, name, block, func(string) bool { return false })
 }
 
-// InterruptAction is [Server.InvokeAction] with a user who interrupts it at a line
-// of progress.
+// InterruptAction is like [Server.InvokeAction], but interrupts the action at a progress line.
 func (s *Server) InterruptAction(t testing.TB, name string, block Object, at func(line string) bool) (progress []string, diagnostics Diagnostics) {
 	t.Helper()
 

@@ -9,15 +9,14 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 )
 
-// hideSecrets makes the write-only attributes null, as they are in all that the
-// CLI keeps.
+// hideSecrets sets write-only attributes to null, as they are in everything that the CLI stores.
 func hideSecrets(t testing.TB, schema []*tfprotov6.SchemaAttribute, object tftypes.Value) tftypes.Value {
 	t.Helper()
 
 	if object.IsNull() || !object.IsKnown() {
 		return object
 	}
-	values := maps.Clone(members(t, object)) // They are the object's own.
+	values := maps.Clone(members(t, object)) // The map belongs to the object.
 	for _, attribute := range schema {
 		switch {
 		case attribute.WriteOnly:
@@ -29,19 +28,17 @@ func hideSecrets(t testing.TB, schema []*tfprotov6.SchemaAttribute, object tftyp
 	return tftypes.NewValue(object.Type(), values)
 }
 
-// checkHidden fails the test where a provider answers with a write-only attribute:
-// the CLI refuses such an answer.
+// checkHidden fails the test if the provider returns a write-only attribute, which the CLI rejects.
 func (r *Resource) checkHidden(t testing.TB, answer string, object tftypes.Value) {
 	t.Helper()
 
 	if !object.Equal(hideSecrets(t, r.schema.Block.Attributes, object)) {
-		t.Errorf("the %s of %s holds a write-only attribute", answer, r.name)
+		t.Errorf("the %s of %s contains a write-only attribute", answer, r.name)
 	}
 }
 
-// checkPlan holds a plan against its configuration: what is configured is
-// planned, or state's value that means the same; a configured map has the
-// configured keys and no others.
+// checkPlan checks a plan against its configuration. A configured value must be planned as it is,
+// or as the equivalent value in the state. A configured map must have exactly the configured keys.
 func checkPlan(t testing.TB, at string, config, planned, state tftypes.Value) {
 	t.Helper()
 
@@ -52,33 +49,32 @@ func checkPlan(t testing.TB, at string, config, planned, state tftypes.Value) {
 		checkList(t, at, config, planned)
 		return
 	case !isObject(config) || planned.IsNull() || !planned.IsKnown():
-		t.Errorf("planned is %s = %s, configured %s", at, planned, config)
+		t.Errorf("%s is planned as %s, but configured as %s", at, planned, config)
 		return
 	}
 	given, wanted, held := members(t, config), members(t, planned), members(t, state)
 	for name := range wanted {
 		if _, configured := given[name]; !configured {
-			t.Errorf("planned is %s.%s, which is not configured", at, name)
+			t.Errorf("%s.%s is planned, but not configured", at, name)
 		}
 	}
 	for name, each := range given {
 		after, exists := wanted[name]
 		if !exists {
-			t.Errorf("not planned is %s.%s", at, name)
+			t.Errorf("%s.%s is configured, but not planned", at, name)
 			continue
 		}
 		checkPlan(t, at+"."+name, each, after, held[name])
 	}
 }
 
-// checkList is [checkPlan] for a list, whose elements may have defaults of their
-// own.
+// checkList is [checkPlan] for a list, whose elements may have their own defaults.
 func checkList(t testing.TB, at string, config, planned tftypes.Value) {
 	t.Helper()
 
 	given, wanted := elements(t, config), elements(t, planned)
 	if len(given) != len(wanted) {
-		t.Errorf("planned are %d of %s, configured %d", len(wanted), at, len(given))
+		t.Errorf("the plan has %d elements in %s, but the configuration has %d", len(wanted), at, len(given))
 		return
 	}
 	for i, each := range given {
@@ -86,7 +82,7 @@ func checkList(t testing.TB, at string, config, planned tftypes.Value) {
 	}
 }
 
-// checkApplied holds what was applied against the plan: what was known is so.
+// checkApplied checks the applied state against the plan: known values must not change.
 func checkApplied(t testing.TB, at string, planned, applied tftypes.Value) {
 	t.Helper()
 
@@ -95,16 +91,16 @@ func checkApplied(t testing.TB, at string, planned, applied tftypes.Value) {
 		t.Errorf("%s is not known after apply: %s", at, applied)
 	case !planned.IsKnown() || planned.Equal(applied):
 	case !isObject(planned) || planned.IsNull() || applied.IsNull():
-		t.Errorf("%s is %s after apply, planned was %s", at, applied, planned)
+		t.Errorf("%s is %s after apply, but was planned as %s", at, applied, planned)
 	default:
 		wanted, got := members(t, planned), members(t, applied)
 		if len(wanted) != len(got) {
-			t.Errorf("%s has %d members after apply, planned were %d", at, len(got), len(wanted))
+			t.Errorf("%s has %d members after apply, but %d were planned", at, len(got), len(wanted))
 		}
 		for name, each := range wanted {
 			after, exists := got[name]
 			if !exists {
-				t.Errorf("%s.%s is not there after apply", at, name)
+				t.Errorf("%s.%s is missing after apply", at, name)
 				continue
 			}
 			checkApplied(t, at+"."+name, each, after)
@@ -116,8 +112,8 @@ func isObject(v tftypes.Value) bool {
 	return v.Type().Is(tftypes.Object{}) || v.Type().Is(tftypes.Map{})
 }
 
-// members are the attributes of an object or the elements of a map, none of one
-// that is null or unknown.
+// members returns the attributes of an object or the elements of a map, or nil if it is null or
+// unknown.
 func members(t testing.TB, of tftypes.Value) map[string]tftypes.Value {
 	t.Helper()
 
@@ -127,7 +123,7 @@ func members(t testing.TB, of tftypes.Value) map[string]tftypes.Value {
 	return plain[map[string]tftypes.Value](t, of)
 }
 
-// objectOf is a value as an [Object], nil for null.
+// objectOf converts a value to an [Object], or nil if it is null.
 func objectOf(t testing.TB, of tftypes.Value) Object {
 	t.Helper()
 

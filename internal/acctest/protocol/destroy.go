@@ -6,8 +6,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 )
 
-// DestroyUnplanned deletes the resource without asking for a plan of that, as the CLI does in
-// a replacement.
+// DestroyUnplanned deletes the resource without planning the deletion, as the CLI does in a
+// replacement.
 func (r *Resource) DestroyUnplanned(t testing.TB) Diagnostics {
 	t.Helper()
 

@@ -7,8 +7,8 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// heldTasks notes the holds that have fired, by test and task. A test may repeat a hold
-// on a new lab, as [Outlast] does when its timeout was too short for the task to start.
+// heldTasks records the holds that have fired, by test and task. A test may repeat a hold on a new
+// lab, as [Outlast] does when its timeout was too short for the task to start.
 var heldTasks sync.Map
 
 type heldTask struct {
@@ -16,8 +16,8 @@ type heldTask struct {
 	kind, id, node string
 }
 
-// Hold stops a task in its middle, and returns the id of that fault. The test fails if
-// no such task is ever started.
+// Hold pauses a task halfway and returns the fault's ID. The test fails if no such task ever
+// starts.
 func (l *Lab) Hold(t testing.TB, task pvelab.TaskFault) int {
 	t.Helper()
 
@@ -25,7 +25,7 @@ func (l *Lab) Hold(t testing.TB, task pvelab.TaskFault) int {
 	id, err := l.Faults().AddTask(task)
 	Must(t, err)
 
-	// Faults.Clear forgets the hits, so the hold is watched from the start.
+	// Faults.Clear resets the hit counts, so the hold is watched from the start.
 	reached := make(chan bool, 1)
 	go func() { reached <- l.Faults().Reached(t.Context(), id) == nil }()
 	t.Cleanup(func() {

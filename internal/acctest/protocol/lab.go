@@ -15,7 +15,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// labSpeed makes what takes seconds on Proxmox VE take milliseconds.
+// labSpeed shortens operations that take seconds on Proxmox VE to milliseconds.
 const labSpeed = 100
 
 // Lab is a lab with a provider that is configured to use it.
@@ -23,22 +23,21 @@ type Lab struct {
 	*Server
 	*pvelab.Lab
 
-	// Hand makes bare calls with all privileges.
+	// Hand sends raw API calls with all privileges.
 	Hand *byhand.Hand
 
 	config Object
 	users  int
 }
 
-// NewLab starts a lab, and configures a provider with one of its tokens and
-// what the block has beside.
+// NewLab starts a lab and configures a provider with one of its tokens and the attributes in block.
 func NewLab(t testing.TB, p provider.Provider, token string, block Object) *Lab {
 	t.Helper()
 
 	return NewLabOf(t, pvelab.Options{Speed: labSpeed}, p, token, block)
 }
 
-// NewLabOf is [NewLab] with another lab than the default one.
+// NewLabOf is like [NewLab], with custom lab options.
 func NewLabOf(t testing.TB, options pvelab.Options, p provider.Provider, token string, block Object) *Lab {
 	t.Helper()
 
@@ -57,8 +56,8 @@ func NewLabOf(t testing.TB, options pvelab.Options, p provider.Provider, token s
 	return &Lab{Server: server, Lab: lab, Hand: hand, config: config}
 }
 
-// NextRun has the provider begin anew, as the CLI does for each plan and apply: it
-// knows nothing of what it has read.
+// NextRun reconfigures the provider, as the CLI does for each plan and apply, so that it forgets
+// everything it has read.
 func (l *Lab) NextRun(t testing.TB) {
 	t.Helper()
 
@@ -67,7 +66,7 @@ func (l *Lab) NextRun(t testing.TB) {
 	}
 }
 
-// Through is [Lab.NextRun] with the endpoints of some nodes, in that order.
+// Through is like [Lab.NextRun], but uses the endpoints of the given nodes, in order.
 func (l *Lab) Through(t testing.TB, node string, fallbacks ...string) {
 	t.Helper()
 
@@ -79,8 +78,7 @@ func (l *Lab) Through(t testing.TB, node string, fallbacks ...string) {
 	l.NextRun(t)
 }
 
-// ByRoot has the provider sign in as root@pam, from whom PVE takes more than from any
-// token.
+// ByRoot makes the provider log in as root@pam, who may do more than any token.
 func (l *Lab) ByRoot(t testing.TB) {
 	t.Helper()
 
@@ -90,8 +88,8 @@ func (l *Lab) ByRoot(t testing.TB) {
 	l.NextRun(t)
 }
 
-// Restrict has the provider go on with the token of a new user who holds nothing
-// but privileges on paths, such as "VM.Audit VM.PowerMgmt" on "/vms".
+// Restrict switches the provider to the token of a new user who has only the given privileges by
+// path, such as "VM.Audit VM.PowerMgmt" on "/vms".
 func (l *Lab) Restrict(t *testing.T, rights map[string]string) {
 	t.Helper()
 

@@ -11,12 +11,12 @@ import (
 type Listed struct {
 	Name     string
 	Identity Object
-	// Resource is nil unless it was asked for.
+	// Resource is nil unless it was requested.
 	Resource Object
 }
 
-// List validates a list block and asks for what it lists, as `terraform query`
-// does. A limit of 0 is none.
+// List validates a list block and returns its results, as `terraform query` does. A limit of 0
+// means no limit.
 func (s *Server) List(t testing.TB, name string, block Object, limit int64, includeResource bool) (found []Listed, diagnostics Diagnostics) {
 	t.Helper()
 
@@ -59,7 +59,7 @@ func (s *Server) listed(t testing.TB, name string, result tfprotov6.ListResource
 	return listed
 }
 
-// identitySchema is that of a resource's identity.
+// identitySchema returns the schema of a resource's identity.
 func (s *Server) identitySchema(t testing.TB, name string) *tfprotov6.ResourceIdentitySchema {
 	t.Helper()
 
@@ -71,7 +71,7 @@ func (s *Server) identitySchema(t testing.TB, name string) *tfprotov6.ResourceId
 	return schemas.IdentitySchemas[name]
 }
 
-// identity decodes a resource's identity, nil where there is none.
+// identity decodes a resource's identity, or returns nil if there is none.
 func (s *Server) identity(t testing.TB, name string, data *tfprotov6.ResourceIdentityData) Object {
 	t.Helper()
 
@@ -83,14 +83,13 @@ func (s *Server) identity(t testing.TB, name string, data *tfprotov6.ResourceIde
 	return objectOf(t, value)
 }
 
-// Identity is the resource's identity, nil where it has none.
+// Identity returns the resource's identity, or nil if it has none.
 func (r *Resource) Identity(t testing.TB) Object {
 	t.Helper()
 	return r.server.identity(t, r.name, r.identity)
 }
 
-// Import imports a resource by its id, or by its identity where the id is "", and
-// refreshes it.
+// Import imports a resource by ID, or by identity if id is "", and refreshes it.
 func (s *Server) Import(t testing.TB, name, id string, identity Object) (*Resource, Diagnostics) {
 	t.Helper()
 
@@ -109,8 +108,8 @@ func (s *Server) Import(t testing.TB, name, id string, identity Object) (*Resour
 	return r, append(Diagnostics(imported.Diagnostics), r.Refresh(t)...)
 }
 
-// IdentityAttributes are the attributes of a resource's identity, with whether an
-// import has to name them.
+// IdentityAttributes maps the attributes of a resource's identity to whether an import requires
+// them.
 func (s *Server) IdentityAttributes(t testing.TB, name string) map[string]bool {
 	t.Helper()
 
@@ -121,10 +120,10 @@ func (s *Server) IdentityAttributes(t testing.TB, name string) map[string]bool {
 	return required
 }
 
-// ForgetIdentity makes the resource one that a CLI keeps without identity.
+// ForgetIdentity drops the identity, like a CLI that does not store identities.
 func (r *Resource) ForgetIdentity() { r.identity = nil }
 
-// Generated is the configuration that a newer CLI writes for the resource as it is.
+// Generated returns the configuration that a newer CLI generates from the resource's state.
 func (r *Resource) Generated(t testing.TB) Object {
 	t.Helper()
 

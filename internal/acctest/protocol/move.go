@@ -12,7 +12,7 @@ func (s *Server) Move(t testing.TB, from, to, state string) (*Resource, Diagnost
 	t.Helper()
 
 	moved, err := s.server.MoveResourceState(t.Context(), &tfprotov6.MoveResourceStateRequest{
-		SourceProviderAddress: "proxmox", // All that OpenTofu 1.11 sends.
+		SourceProviderAddress: "proxmox", // OpenTofu 1.11 sends only this.
 		SourceTypeName:        from, SourceState: &tfprotov6.RawState{JSON: []byte(state)}, TargetTypeName: to,
 	})
 	Must(t, err)

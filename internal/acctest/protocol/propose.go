@@ -7,8 +7,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 )
 
-// propose is what the CLI proposes: the configuration, and where it leaves out
-// what the provider may compute, the state's value.
+// propose returns the CLI's proposed new state: the configuration, with the state's values for
+// unconfigured computed attributes.
 func propose(t testing.TB, schema []*tfprotov6.SchemaAttribute, config, state tftypes.Value) tftypes.Value {
 	t.Helper()
 
@@ -35,9 +35,8 @@ func propose(t testing.TB, schema []*tfprotov6.SchemaAttribute, config, state tf
 	return tftypes.NewValue(config.Type(), proposed)
 }
 
-// proposeNested proposes the objects of an attribute: those of a list are matched
-// with the state's by their place, those of a map by their key. A set's are as
-// configured.
+// proposeNested proposes the objects of a nested attribute. They are matched with the state by
+// index in a list and by key in a map. A set is taken as configured.
 func proposeNested(t testing.TB, schema *tfprotov6.SchemaObject, config, state tftypes.Value) tftypes.Value {
 	t.Helper()
 
@@ -70,8 +69,8 @@ func proposeNested(t testing.TB, schema *tfprotov6.SchemaObject, config, state t
 	}
 }
 
-// wasConfigured reports whether objects in the state have what no provider
-// computes: they were configured, and are proposed as removed once they are not.
+// wasConfigured reports whether objects in the state have values for non-computed attributes. Such
+// objects came from the configuration, so they are proposed as removed once it omits them.
 func wasConfigured(t testing.TB, attribute *tfprotov6.SchemaAttribute, state tftypes.Value) bool {
 	t.Helper()
 
@@ -90,7 +89,7 @@ func wasConfigured(t testing.TB, attribute *tfprotov6.SchemaAttribute, state tft
 	return false
 }
 
-// objects are the objects of a nested attribute.
+// objects returns the objects of a nested attribute.
 func objects(t testing.TB, schema *tfprotov6.SchemaObject, of tftypes.Value) []tftypes.Value {
 	t.Helper()
 
@@ -108,7 +107,7 @@ func objects(t testing.TB, schema *tfprotov6.SchemaObject, of tftypes.Value) []t
 	}
 }
 
-// elements are the elements of a list or set, none of one that is null or unknown.
+// elements returns the elements of a list or set, or nil if it is null or unknown.
 func elements(t testing.TB, of tftypes.Value) []tftypes.Value {
 	t.Helper()
 

@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 )
 
-// TestPropose holds proposals against the CLI's: a value that only a
-// configuration gives goes with it, one that the provider may compute stays.
+// TestPropose checks that proposals match the CLI's: a configuration-only value is removed with its
+// configuration, and a computed one is kept.
 func TestPropose(t *testing.T) {
 	t.Parallel()
 

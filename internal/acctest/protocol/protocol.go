@@ -1,5 +1,5 @@
-// Package protocol speaks Terraform's plugin protocol to a provider in the same
-// process: for tests that need no CLI.
+// Package protocol speaks Terraform's plugin protocol to a provider in the same process, for tests
+// that need no CLI.
 package protocol
 
 import (
@@ -16,7 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/server/printable"
 )
 
-// Server is a provider that is spoken to.
+// Server is a provider under test.
 type Server struct {
 	// Schemas are the provider's schemas.
 	Schemas *tfprotov6.GetProviderSchemaResponse
@@ -24,7 +24,7 @@ type Server struct {
 	server tfprotov6.ProviderServer
 }
 
-// Diagnostics are the errors and warnings of an answer.
+// Diagnostics are the errors and warnings of a response.
 type Diagnostics []*tfprotov6.Diagnostic
 
 // New serves a provider.
@@ -40,8 +40,8 @@ func New(t testing.TB, p provider.Provider) *Server {
 	return &Server{Schemas: schemas, server: server}
 }
 
-// Configure sends a provider block, as the CLI does: it is validated, and
-// configures the provider when it is valid.
+// Configure validates a provider block and, if it is valid, configures the provider, as the CLI
+// does.
 func (s *Server) Configure(t testing.TB, block Object) Diagnostics {
 	t.Helper()
 
@@ -85,8 +85,8 @@ func (s *Server) ReadDataSource(t testing.TB, name string, block Object) (Object
 	return state, read.Diagnostics
 }
 
-// OpenEphemeral validates and opens an ephemeral resource. The result is nil where it could
-// not be opened.
+// OpenEphemeral validates and opens an ephemeral resource. The result is nil if it could not be
+// opened.
 func (s *Server) OpenEphemeral(t testing.TB, name string, block Object) (Object, Diagnostics) {
 	t.Helper()
 
@@ -111,12 +111,12 @@ func (s *Server) OpenEphemeral(t testing.TB, name string, block Object) (Object,
 	return result, nil
 }
 
-// Errors are the errors among the diagnostics.
+// Errors returns the errors among the diagnostics.
 func (d Diagnostics) Errors() Diagnostics {
 	return d.of(tfprotov6.DiagnosticSeverityError)
 }
 
-// Warnings are the warnings among the diagnostics.
+// Warnings returns the warnings among the diagnostics.
 func (d Diagnostics) Warnings() Diagnostics {
 	return d.of(tfprotov6.DiagnosticSeverityWarning)
 }
@@ -131,7 +131,7 @@ func (d Diagnostics) of(severity tfprotov6.DiagnosticSeverity) Diagnostics {
 	return found
 }
 
-// String is what a user reads.
+// String returns the text that a user sees.
 func (d Diagnostics) String() string {
 	var text string
 	for _, diagnostic := range d {
@@ -140,8 +140,7 @@ func (d Diagnostics) String() string {
 	return text
 }
 
-// Attribute names the attribute of the first level that a diagnostic points
-// at, "" when it points at none.
+// Attribute returns the top-level attribute that a diagnostic points at, or "" if there is none.
 func Attribute(diagnostic *tfprotov6.Diagnostic) string {
 	if diagnostic.Attribute == nil || len(diagnostic.Attribute.Steps()) == 0 {
 		return ""
@@ -150,8 +149,8 @@ func Attribute(diagnostic *tfprotov6.Diagnostic) string {
 	return string(name)
 }
 
-// Path tells where a diagnostic points, such as "rules.0.macro", "" when it points
-// nowhere.
+// Path returns the path that a diagnostic points at, such as "rules.0.macro", or "" if there is
+// none.
 func Path(diagnostic *tfprotov6.Diagnostic) string {
 	if diagnostic.Attribute == nil {
 		return ""

@@ -9,11 +9,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 )
 
-// Resource is a resource as the CLI manages it: planned, applied and refreshed
-// with the state that it keeps. What the CLI holds against a provider's answers
-// fails the test.
+// Resource is a resource as the CLI manages it: planned, applied and refreshed with a stored state.
+// A provider response that the CLI would reject fails the test.
 type Resource struct {
-	// State is what the last answer left; nil for a resource that is not there.
+	// State is the state after the last response, or nil if the resource does not exist.
 	State Object
 
 	server  *Server
@@ -27,8 +26,8 @@ type Resource struct {
 
 // Plan is a plan that can be applied.
 type Plan struct {
-	// After is what is planned, nil for a destruction. Replace names the
-	// attributes that replace the resource.
+	// After is the planned state, or nil for a destroy. Replace lists the attributes that force
+	// replacement.
 	After   Object
 	Replace []string
 
@@ -38,7 +37,7 @@ type Plan struct {
 	identity        *tfprotov6.ResourceIdentityData
 }
 
-// Manage begins with a resource that is not there.
+// Manage returns a resource that does not exist yet.
 func (s *Server) Manage(t testing.TB, name string) *Resource {
 	t.Helper()
 
@@ -49,12 +48,11 @@ func (s *Server) Manage(t testing.TB, name string) *Resource {
 	return &Resource{server: s, name: name, schema: schema, state: tftypes.NewValue(schema.ValueType(), nil)}
 }
 
-// HandTo lets another provider server, of another sign-in say, manage the
-// resource from now on.
+// HandTo moves the resource to another provider server, such as one with different credentials.
 func (r *Resource) HandTo(s *Server) { r.server = s }
 
-// Forget takes attributes of the first level out of the state, and has the
-// provider read what is left as a state that an earlier release wrote.
+// Forget removes top-level attributes from the state, and has the provider read the rest as a state
+// from an earlier release.
 func (r *Resource) Forget(t *testing.T, names ...string) {
 	t.Helper()
 
@@ -74,7 +72,7 @@ func (r *Resource) Forget(t *testing.T, names ...string) {
 	r.keep(t, upgraded.UpgradedState, r.private, r.identity)
 }
 
-// GivePrivate puts what an earlier release kept there into the private part of the state.
+// GivePrivate sets a key in the private state, as an earlier release would have.
 func (r *Resource) GivePrivate(t *testing.T, key string, kept any) {
 	t.Helper()
 
@@ -87,12 +85,12 @@ func (r *Resource) GivePrivate(t *testing.T, key string, kept any) {
 	Must(t, err)
 }
 
-// LosePrivate has the CLI keep the state without its private part, as it does when the
-// provider is killed in an update.
+// LosePrivate drops the private state, as the CLI does when the provider is killed during an
+// update.
 func (r *Resource) LosePrivate() { r.private = nil }
 
-// Plan validates a configuration and plans it; nil plans the destruction. The
-// plan is nil when there are errors.
+// Plan validates and plans a configuration. A nil config plans a destroy. The plan is nil if there
+// are errors.
 func (r *Resource) Plan(t testing.TB, config Object) (*Plan, Diagnostics) {
 	t.Helper()
 
@@ -139,7 +137,7 @@ func (r *Resource) validate(t testing.TB, config tftypes.Value) Diagnostics {
 // Empty reports whether the plan changes nothing.
 func (p *Plan) Empty() bool { return p.planned.Equal(p.resource.state) }
 
-// Changes names the attributes of the first level that the plan changes.
+// Changes lists the top-level attributes that the plan changes.
 func (p *Plan) Changes(t testing.TB) []string {
 	t.Helper()
 
@@ -153,8 +151,7 @@ func (p *Plan) Changes(t testing.TB) []string {
 	return names
 }
 
-// Apply applies the plan. The resource keeps what comes of it, also where there
-// are errors.
+// Apply applies the plan. The resource keeps the resulting state, even after errors.
 func (p *Plan) Apply(t testing.TB) Diagnostics {
 	t.Helper()
 
@@ -171,9 +168,9 @@ func (p *Plan) Apply(t testing.TB) Diagnostics {
 	return applied.Diagnostics
 }
 
-// Replace does what the CLI does with a resource whose creation failed: it plans
-// it as a new one, and in the next run plans that again, destroys the resource and
-// makes it anew, or the other way round, with create_before_destroy.
+// Replace does what the CLI does with a tainted resource. It plans a new resource, plans it again
+// in the next run, and then destroys the old one and creates the new one, or the reverse with
+// create_before_destroy.
 func (r *Resource) Replace(t testing.TB, config Object, createFirst bool, next *Server) Diagnostics {
 	t.Helper()
 
@@ -191,7 +188,7 @@ func (r *Resource) Replace(t testing.TB, config Object, createFirst bool, next *
 	}
 	again, _ := successor.Plan(t, config)
 	if !again.planned.Equal(planned.planned) {
-		t.Errorf("planned again it is %s, first it was %s", again.planned, planned.planned)
+		t.Errorf("the second plan is %s, but the first was %s", again.planned, planned.planned)
 	}
 	diagnostics = append(diagnostics, again.Apply(t)...)
 	if createFirst {

@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 )
 
-// Round is what the CLI asks of a provider for one resource in a plan, as bare
-// calls: for measurements, without the checks of [Resource].
+// Round holds the requests that the CLI sends for one resource during a plan. It is for
+// measurements, so it omits the checks of [Resource].
 type Round struct {
 	server    tfprotov6.ProviderServer
 	upgraded  *tfprotov6.UpgradeResourceStateRequest
@@ -19,7 +19,7 @@ type Round struct {
 	planned   *tfprotov6.PlanResourceChangeRequest
 }
 
-// Round is that of a resource with a configuration that changes nothing.
+// Round returns the requests for a resource whose configuration changes nothing.
 func (r *Resource) Round(t testing.TB, config Object) Round {
 	t.Helper()
 
@@ -38,14 +38,14 @@ func (r *Resource) Round(t testing.TB, config Object) Round {
 	}
 }
 
-// Asked is a question of the round, with the most allocations that its answer may take.
+// Asked is one call of a round, with its allocation budget.
 type Asked struct {
 	Call   func(Round, context.Context) error
 	Budget float64
 }
 
-// CheckAllocations bounds what the answers cost, which time on a busy machine does not
-// tell.
+// CheckAllocations checks each call against its budget. Unlike timings, allocations are reliable on
+// a busy machine.
 func (r Round) CheckAllocations(t *testing.T, all map[string]Asked) {
 	t.Helper()
 	for name, each := range all {
@@ -57,7 +57,7 @@ func (r Round) CheckAllocations(t *testing.T, all map[string]Asked) {
 	}
 }
 
-// Benchmark measures the same.
+// Benchmark benchmarks the same calls.
 func (r Round) Benchmark(b *testing.B, all map[string]Asked) {
 	b.Helper()
 	for name, each := range all {
@@ -79,7 +79,7 @@ func (r Round) Validate(ctx context.Context) error {
 	return failed(answer.Diagnostics)
 }
 
-// Upgrade reads the state as it is kept.
+// Upgrade reads the stored state.
 func (r Round) Upgrade(ctx context.Context) error {
 	answer, err := r.server.UpgradeResourceState(ctx, r.upgraded)
 	if err != nil {
@@ -97,7 +97,7 @@ func (r Round) Read(ctx context.Context) error {
 	return failed(answer.Diagnostics)
 }
 
-// Plan plans.
+// Plan plans the resource.
 func (r Round) Plan(ctx context.Context) error {
 	answer, err := r.server.PlanResourceChange(ctx, r.planned)
 	if err != nil {

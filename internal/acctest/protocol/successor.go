@@ -6,7 +6,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 )
 
-// Successor is the second plan of a replacement. It has no state, and the private state of the first.
+// Successor returns the second plan of a replacement, which has no prior state but the first plan's
+// private state.
 func (p *Plan) Successor(t testing.TB, config Object) (*Plan, Diagnostics) {
 	t.Helper()
 	r := p.resource

@@ -9,7 +9,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// Must ends the test where there is an error.
+// Must fails the test on an error.
 func Must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
@@ -17,15 +17,15 @@ func Must(t testing.TB, err error) {
 	}
 }
 
-// EachLab is [labtest.EachVersion] with a lab that is made for the version.
+// EachLab is [labtest.EachVersion] with a new lab for each version.
 func EachLab(t *testing.T, newLab func(t *testing.T, version string) *Lab, test func(*testing.T, *Lab)) {
 	t.Helper()
 	labtest.EachVersion(t, func(t *testing.T, version string) { test(t, newLab(t, version)) })
 }
 
-// Outlast is for a timeout that has to run out while something is waited for. No time is
-// sure to take a busy machine there, so each attempt gets a longer one, until one reports
-// that it has come so far. Each attempt needs a lab of its own.
+// Outlast tests a timeout that must expire during a particular wait. No fixed timeout is sure to
+// let a busy machine reach that wait, so each attempt gets a longer one, until one reports that it
+// got there. Each attempt needs its own lab.
 func Outlast(t testing.TB, attempt func(timeout string) (waited bool)) {
 	t.Helper()
 
@@ -33,37 +33,37 @@ func Outlast(t testing.TB, attempt func(timeout string) (waited bool)) {
 		if attempt(timeout) {
 			return
 		}
-		t.Logf("%s did not run out in the wait", timeout)
+		t.Logf("the timeout of %s did not expire during the wait", timeout)
 	}
-	t.Error("the time never runs out in the wait")
+	t.Error("no timeout expired during the wait")
 }
 
-// Mention reports whether a diagnostic says these words.
+// Mention reports whether a diagnostic contains words.
 func (d Diagnostics) Mention(words string) bool { return strings.Contains(d.String(), words) }
 
-// Says fails the test for each of the words that no diagnostic says.
+// Says fails the test for each of words that no diagnostic contains.
 func (d Diagnostics) Says(t testing.TB, words ...string) {
 	t.Helper()
 
 	for _, each := range words {
 		if !d.Mention(each) {
-			t.Errorf("nothing says %q: %s", each, d)
+			t.Errorf("no diagnostic contains %q: %s", each, d)
 		}
 	}
 }
 
-// Single wants one diagnostic, with these words.
+// Single checks that there is exactly one diagnostic, and that it contains words.
 func (d Diagnostics) Single(t testing.TB, words ...string) {
 	t.Helper()
 
 	if len(d) != 1 {
-		t.Errorf("one thing was to be said: %s", d)
+		t.Errorf("want exactly one diagnostic, got: %s", d)
 	}
 	d.Says(t, words...)
 }
 
-// Apply plans a configuration and applies it; nil destroys. It returns what both
-// say.
+// Apply plans and applies a configuration, and returns the diagnostics of both. A nil config
+// destroys the resource.
 func (r *Resource) Apply(t testing.TB, config Object) Diagnostics {
 	t.Helper()
 
@@ -74,15 +74,16 @@ func (r *Resource) Apply(t testing.TB, config Object) Diagnostics {
 	return append(diagnostics, plan.Apply(t)...)
 }
 
-// Spoil has calls fail until mend is called. The test fails if the fault never fires.
+// Spoil injects a fault until the returned function is called. The test fails if the fault never
+// fires.
 func (l *Lab) Spoil(t testing.TB, fault pvelab.Fault) (mend func()) {
 	t.Helper()
 
 	return labtest.Inject(t, l.Lab, fault)
 }
 
-// KeepsPromise plans with values that are unknown, and again once they are known, as the
-// CLI does. It wants the final plan to hold what was known in the first one.
+// KeepsPromise plans with unknown values, and again once they are known, as the CLI does. It checks
+// that the final plan keeps every value that the first one knew.
 func (r *Resource) KeepsPromise(t testing.TB, unknown, known Object) {
 	t.Helper()
 
@@ -104,7 +105,7 @@ func wantPromised(t testing.TB, at string, first, final any) {
 	switch {
 	case first == Unknown || reflect.DeepEqual(first, final):
 	case !isObject || len(promised) != len(kept):
-		t.Errorf("%s was planned as %v, and is %v in the end", at, first, final)
+		t.Errorf("%s was planned as %v, but is %v in the final plan", at, first, final)
 	default:
 		for name := range promised {
 			wantPromised(t, at+"."+name, promised[name], kept[name])
@@ -112,7 +113,7 @@ func wantPromised(t testing.TB, at string, first, final any) {
 	}
 }
 
-// WantEmpty wants a refresh that says nothing, and an empty plan after it.
+// WantEmpty checks that a refresh reports no diagnostics and that the next plan is empty.
 func (r *Resource) WantEmpty(t testing.TB, config Object) {
 	t.Helper()
 
@@ -124,7 +125,7 @@ func (r *Resource) WantEmpty(t testing.TB, config Object) {
 	}
 }
 
-// WantRefused wants a data source to fail with these words.
+// WantRefused checks that a data source fails with an error that contains words.
 func (l *Lab) WantRefused(t *testing.T, dataSource string, config Object, words ...string) {
 	t.Helper()
 

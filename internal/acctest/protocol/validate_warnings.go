@@ -2,7 +2,7 @@ package protocol
 
 import "testing"
 
-// ValidationWarnings are the warnings of `terraform validate`, which [Resource.Plan] leaves out.
+// ValidationWarnings returns the warnings of `terraform validate`, which [Resource.Plan] omits.
 func (r *Resource) ValidationWarnings(t testing.TB, config Object) Diagnostics {
 	t.Helper()
 

@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 )
 
-// Object is a block or an object: its attributes by name. In what is sent,
-// attributes that are left out are null.
+// Object is a block or an object, with its attributes by name. In requests, omitted attributes are
+// null.
 type Object map[string]any
 
 // Unknown is a value that is known after apply.
@@ -18,23 +18,21 @@ const Unknown = unknown("known after apply")
 
 type unknown string
 
-// At goes down into objects within the object, and fails the test where there
-// is none.
+// At returns a nested object, and fails the test if there is none.
 func (o Object) At(t testing.TB, names ...string) Object {
 	t.Helper()
 
 	for _, name := range names {
 		inner, ok := o[name].(Object)
 		if !ok {
-			t.Fatalf("%s of %v is no object: it is %v", name, names, o[name])
+			t.Fatalf("%s of %v is not an object: it is %v", name, names, o[name])
 		}
 		o = inner
 	}
 	return o
 }
 
-// Want fails the test for each of the attributes that has another value. A nil
-// is null.
+// Want fails the test for each of attributes whose value differs. nil means null.
 func (o Object) Want(t testing.TB, attributes Object) {
 	t.Helper()
 
@@ -92,12 +90,12 @@ func objectValue(t testing.TB, as tftypes.Type, given Object) tftypes.Value {
 			values[key] = value(t, as.ElementType, element)
 		}
 	default:
-		t.Fatalf("%s takes no object", as)
+		t.Fatalf("%s does not accept an object", as)
 	}
 	return tftypes.NewValue(as, values)
 }
 
-// typeOf is the type that the CLI gives to a value that may be of any.
+// typeOf returns the type that the CLI infers for a dynamically typed value.
 func typeOf(t testing.TB, given any) tftypes.Type {
 	t.Helper()
 
@@ -136,7 +134,7 @@ func listValue(t testing.TB, as tftypes.Type, given []any) tftypes.Value {
 	case tftypes.Tuple:
 		element = func(i int) tftypes.Type { return as.ElementTypes[i] }
 	default:
-		t.Fatalf("%s takes no list", as)
+		t.Fatalf("%s does not accept a list", as)
 	}
 	values := []tftypes.Value{}
 	for i, v := range given {
@@ -145,8 +143,8 @@ func listValue(t testing.TB, as tftypes.Type, given []any) tftypes.Value {
 	return tftypes.NewValue(as, values)
 }
 
-// decode turns a value into plain Go: nil, string, bool, float64, []any,
-// [Object], and [Unknown] for what is unknown, of whatever type.
+// decode converts a value to plain Go: nil, string, bool, float64, []any, [Object], or [Unknown]
+// for an unknown value of any type.
 func decode(t testing.TB, v tftypes.Value) any {
 	t.Helper()
 

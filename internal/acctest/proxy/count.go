@@ -14,19 +14,19 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// Count is what went through, as far as the provider has sent it.
+// Count summarizes the traffic from the provider through the proxy.
 type Count struct {
 	// Requests by "METHOD /path/{template}", as PVE's schema writes it.
 	Requests map[string]int
 	// Total is the number of requests.
 	Total int
-	// Connections is the number of those that were opened.
+	// Connections is the number of connections opened.
 	Connections int
-	// Bytes went over the wire in both directions, TLS included.
+	// Bytes counts both directions, including TLS overhead.
 	Bytes int64
 }
 
-// Count returns what was counted so far.
+// Count returns the counts so far.
 func (p *Proxy) Count() Count {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -36,7 +36,7 @@ func (p *Proxy) Count() Count {
 	return count
 }
 
-// Since returns what was counted since an earlier state.
+// Since returns the difference from an earlier count.
 func (c Count) Since(earlier Count) Count {
 	since := Count{
 		Requests: map[string]int{}, Total: c.Total - earlier.Total,
@@ -51,10 +51,10 @@ func (c Count) Since(earlier Count) Count {
 	return since
 }
 
-// shortLived are the reads behind a permission of the gate and behind quorum.
+// shortLived matches the reads on which the gate's permissions and the quorum check are based.
 var shortLived = regexp.MustCompile(`/(config|pending)$|^/nodes$|^/cluster/status$`)
 
-// life is for how long the provider relies on a read, at least.
+// life returns the minimum time for which the provider reuses the result of a read.
 func life(path string) time.Duration {
 	if shortLived.MatchString(path) {
 		return 2 * time.Second
@@ -63,9 +63,9 @@ func life(path string) time.Duration {
 	return 30 * time.Second
 }
 
-// During counts what goes through while something is done, for a budget. It leaves out
-// what a busy machine adds: reads that are made again because the answer has grown old,
-// or because PVE failed, as its lists do while somebody else's guest is destroyed.
+// During counts the traffic while do runs, for comparison with a budget. It excludes the reads that
+// a busy machine adds: those repeated because a cached response expired, or because PVE failed, as
+// its lists do while another guest is being destroyed.
 func (p *Proxy) During(do func()) Count {
 	begun, before := time.Now(), p.Count()
 	do()
@@ -79,7 +79,7 @@ func (p *Proxy) During(do func()) Count {
 	return count
 }
 
-// renewals are the reads that repeat an old or a failed one with no change in between.
+// renewals returns the reads that repeat an expired or failed one, with no change in between.
 func renewals(calls []Call) (again []Call) {
 	asked := map[string]time.Time{}
 	for i, call := range calls {
@@ -91,7 +91,7 @@ func renewals(calls []Call) (again []Call) {
 		if last, known := asked[read]; known && call.Time.Sub(last) >= life(call.Path) {
 			again = append(again, call)
 		}
-		// An answer ages from when it was asked for, which may be right after the call before.
+		// A response ages from the time of its request, which may be right after the previous call.
 		asked[read] = calls[max(0, i-1)].Time
 		if strings.HasPrefix(call.Answer, "5") {
 			asked[read] = time.Time{}
@@ -101,10 +101,9 @@ func renewals(calls []Call) (again []Call) {
 	return again
 }
 
-// BesidesPolls is the number of requests without those that ask a task whether it has
-// ended and how far it is, of which there are as many as the task takes, and without
-// those that a run makes once for all resources: whether it may sign in, and the
-// cluster's lists.
+// BesidesPolls returns the number of requests, excluding task polls, whose number depends on the
+// task's duration, and the calls that a run makes once for all resources: the login check and the
+// cluster-wide lists.
 func (c Count) BesidesPolls() int {
 	calls := c.Total
 	for _, call := range []string{
@@ -124,25 +123,25 @@ func (p *Proxy) counted(method, path string) {
 	p.count.Total++
 }
 
-// Call is one that went through, for the report of a test that fails.
+// Call is a call that passed through the proxy, kept for the report of a failing test.
 type Call struct {
 	Time         time.Time
 	Method, Path string
-	// Answer is the first line of what the client got, empty where it got nothing.
+	// Answer is the status line that the client received, or empty if it received nothing.
 	Answer string
 
 	query string
 }
 
-// String is one line.
+// String formats the call as one line.
 func (c Call) String() string {
 	return fmt.Sprintf("%s %s %s: %s", c.Time.Format("15:04:05.000"), c.Method, c.Path, c.Answer)
 }
 
-// keptCalls is how many calls are remembered at least.
+// keptCalls is the minimum number of calls that are remembered.
 const keptCalls = 1000
 
-// Calls are the last ones, the oldest first.
+// Calls returns the most recent calls, oldest first.
 func (p *Proxy) Calls() []Call {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -14,56 +14,55 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// Fault is what shall happen to some calls.
+// Fault describes what happens to matching calls.
 type Fault struct {
 	// Method is an HTTP method; empty matches all.
 	Method string `json:"method,omitempty"`
-	// Path is a regular expression for the whole path below /api2/json, as PVE reads
-	// it, without escapes; empty matches all.
+	// Path is a regular expression for the whole unescaped path below /api2/json; empty matches
+	// all.
 	Path string `json:"path,omitempty"`
-	// Changes leaves out the calls that only read. Between two others PVE is the same,
-	// whatever was read: one kill there stands for all.
+	// Changes skips read-only calls. PVE's state is the same throughout the reads between two
+	// changes, so one kill there covers them all.
 	Changes bool `json:"changes,omitempty"`
-	// Skip lets so many matching calls go by first.
+	// Skip is the number of matching calls to let through first.
 	Skip int `json:"skip,omitempty"`
-	// Times is how often it happens: 0 means once, a negative number always.
+	// Times is how often the fault fires: 0 means once, a negative number always.
 	Times int `json:"times,omitempty"`
-	// Delay is waited before the call goes on to PVE.
+	// Delay is how long to wait before forwarding the call to PVE.
 	Delay time.Duration `json:"delay,omitempty"`
-	// Drop cuts the connection.
+	// Drop aborts the connection.
 	Drop pvelab.Drop `json:"drop,omitempty"`
-	// Status and Text are answered instead; PVE is not told of the call, except with
-	// Done. Status 0 leaves the answer as it is.
+	// Status and Text replace the response. PVE does not receive the call unless Done is set.
+	// Status 0 leaves the response unchanged.
 	Status int    `json:"status,omitempty"`
 	Text   string `json:"text,omitempty"`
 	Done   bool   `json:"done,omitempty"`
-	// Then is called when PVE has done the call, before its answer goes on.
+	// Then is called after PVE has processed the call, before the response is forwarded.
 	Then func() `json:"-"`
-	// Hold keeps the answer back, when PVE has done the call, until Mend.
+	// Hold withholds the response, after PVE has processed the call, until [Broken.Mend].
 	Hold bool `json:"hold,omitempty"`
-	// Optional keeps the fault out of [Proxy.Unfired], as one that is drawn at random.
+	// Optional excludes the fault from [Proxy.Unfired], for example if it was chosen at random.
 	Optional bool `json:"-"`
 }
 
-// Polls is the path of the calls that ask tasks of a type, such as qmclone, whether
-// they have ended.
+// Polls returns the path pattern of the status polls for tasks of a type, such as qmclone.
 func Polls(taskType string) string {
 	return "/nodes/[^/]+/tasks/UPID:[^/]+:" + taskType + ":[^/]+/status"
 }
 
-// LockTimeout is the answer to a call that could not take a guest's lock.
+// LockTimeout returns the fault of a call that times out on a guest's lock.
 func LockTimeout(method, path string, vmid int) Fault {
 	said := pvelab.LockTimeout(method, path, vmid)
 
 	return Fault{Method: method, Path: path, Status: said.Status, Text: said.Text}
 }
 
-// Broken is a fault that was asked for.
+// Broken is an injected fault.
 type Broken struct {
 	Fault
 	path  *regexp.Regexp
 	proxy *Proxy
-	// left counts down; the proxy's lock guards it, and hits.
+	// left counts down. The proxy's lock guards it and hits.
 	left, hits int
 
 	reached, mended sync.Once
@@ -71,7 +70,7 @@ type Broken struct {
 	isMended        chan struct{}
 }
 
-// Break asks for a fault. It panics where the path is no regular expression.
+// Break injects a fault. It panics if the path is not a valid regular expression.
 func (p *Proxy) Break(fault Fault) *Broken {
 	fault.Path = cmp.Or(fault.Path, ".*")
 	fault.Times = cmp.Or(fault.Times, 1)
@@ -86,7 +85,7 @@ func (p *Proxy) Break(fault Fault) *Broken {
 	return b
 }
 
-// MendAll mends all that is broken.
+// MendAll removes all faults.
 func (p *Proxy) MendAll() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -96,8 +95,8 @@ func (p *Proxy) MendAll() {
 	p.faults = nil
 }
 
-// Unfired returns the faults that no call has met, apart from optional ones and those
-// that MendAll has withdrawn.
+// Unfired returns the faults that no call has triggered, except optional ones and those that
+// MendAll has removed.
 func (p *Proxy) Unfired() []Fault {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -111,15 +110,14 @@ func (p *Proxy) Unfired() []Fault {
 	return unfired
 }
 
-// Paused does something while no call is with PVE: it waits for those that are, and
-// keeps new ones waiting.
+// Paused runs do while no call is in flight. It waits for current calls and blocks new ones.
 func (p *Proxy) Paused(do func()) {
 	p.passing.Lock()
 	defer p.passing.Unlock()
 	do()
 }
 
-// Hits is how often the fault has fired. The caller judges that number, so the fault
+// Hits returns how often the fault has fired. The caller now checks that number, so the fault
 // becomes optional.
 func (b *Broken) Hits() int {
 	b.proxy.mu.Lock()
@@ -129,17 +127,17 @@ func (b *Broken) Hits() int {
 	return b.hits
 }
 
-// Reached waits until the fault has held an answer back.
+// Reached waits until the fault has withheld a response.
 func (b *Broken) Reached(ctx context.Context) error {
 	select {
 	case <-b.isReached:
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("no call came to the fault %s %s: %w", b.Method, b.Path, ctx.Err())
+		return fmt.Errorf("no call reached the fault %s %s: %w", b.Method, b.Path, ctx.Err())
 	}
 }
 
-// Mend withdraws the fault; what it holds goes on.
+// Mend removes the fault and releases any withheld response.
 func (b *Broken) Mend() {
 	b.proxy.mu.Lock()
 	defer b.proxy.mu.Unlock()
@@ -149,8 +147,7 @@ func (b *Broken) Mend() {
 
 func (b *Broken) release() { b.mended.Do(func() { close(b.isMended) }) }
 
-// meet returns the fault that a call meets, the one that was asked for first; nil for
-// none.
+// meet returns the earliest injected fault that matches a call, or nil.
 func (p *Proxy) meet(method, path string) *Broken {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -171,8 +168,8 @@ func (p *Proxy) meet(method, path string) *Broken {
 	return nil
 }
 
-// through has a call go through the fault: pass asks PVE. What it returns is what the
-// client gets; an error ends the connection afterwards.
+// through applies the fault to a call, using pass to forward it to PVE. It returns what the client
+// receives. An error closes the connection afterward.
 func (b *Broken) through(pass func() ([]byte, error)) ([]byte, error) {
 	if b == nil {
 		return pass()
@@ -214,8 +211,8 @@ func (b *Broken) through(pass func() ([]byte, error)) ([]byte, error) {
 	return answer, nil
 }
 
-// own is the answer that the fault gives by itself, as PVE writes it: what its proxy
-// says, 502 and above, has no body.
+// own returns the fault's own response, formatted as PVE would. Responses from PVE's proxy (502 and
+// above) have no body.
 func (b *Broken) own() []byte {
 	head := fmt.Sprintf("HTTP/1.1 %d %s\r\nConnection: close\r\n", b.Status, b.Text)
 	if b.Status >= http.StatusBadGateway {
@@ -223,7 +220,7 @@ func (b *Broken) own() []byte {
 	}
 	body, err := json.Marshal(map[string]any{"data": nil, "message": b.Text + "\n"})
 	if err != nil {
-		panic(err) // Two texts can always be written.
+		panic(err) // Marshaling strings cannot fail.
 	}
 
 	return fmt.Appendf(nil, "%sContent-Type: application/json;charset=UTF-8\r\nContent-Length: %d\r\n\r\n%s", head, len(body), body)

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// identity is a certificate for the loopback that is its own authority.
+// identity is a self-signed certificate for the loopback address.
 type identity struct {
 	config *tls.Config
 	pem    []byte

@@ -1,15 +1,14 @@
-// Package proxy stands between the provider and the API of a Proxmox VE, the lab's
-// or a real one, and breaks what goes through it on demand: it loses calls and
-// answers, delays them, answers errors of its own, and lets a test act at the very
-// call that it is about. It counts what it passes on, by PVE's own paths.
+// Package proxy sits between the provider and the API of Proxmox VE, simulated or real, and injects
+// faults on demand. It drops or delays requests and responses, returns its own errors, and lets a
+// test act at a specific call. It also counts calls by PVE's path templates.
 //
 //	between, err := proxy.Start("https://pve1:8006", caPEM)
-//	lost := between.Break(proxy.Fault{Method: "POST", Path: ".*/clone", Drop: pvelab.DropAfter})
-//	// The provider is given between.URL() and between.CAPEM().
-//	lost.Hits() // 1: PVE has cloned, and the provider was not told.
+//	lost := between.Inject(proxy.Fault{Method: "POST", Path: ".*/clone", Drop: pvelab.DropAfter})
+//	// Configure the provider with between.URL() and between.CAPEM().
+//	lost.Hits() // 1: PVE created the clone, but the provider got no response.
 //
-// All else goes through as it came, byte by byte: PVE's reason phrases and the ends
-// of its connections, too.
+// Everything else passes through byte for byte, including PVE's reason phrases and the closing of
+// its connections.
 package proxy
 
 import (
@@ -28,17 +27,17 @@ import (
 	"time"
 )
 
-// lingerTime is how long a client may take to read the last answer.
+// lingerTime is how long a client may take to read the last response.
 const lingerTime = time.Second
 
-// Proxy is one listener on the loopback, in front of one endpoint.
+// Proxy is a loopback listener in front of one endpoint.
 type Proxy struct {
-	host     string // of the endpoint, with its port.
+	host     string // the endpoint's host and port.
 	trust    *tls.Config
 	identity *identity
 	listener net.Listener
 	running  sync.WaitGroup
-	// passing is shared by the calls that are with PVE.
+	// passing is read-locked by calls in flight.
 	passing sync.RWMutex
 
 	mu     sync.Mutex
@@ -49,8 +48,8 @@ type Proxy struct {
 	calls  []Call
 }
 
-// Start listens, and passes all on to an endpoint such as https://pve1:8006. An
-// empty caPEM means the system's roots.
+// Start listens and forwards everything to an endpoint such as https://pve1:8006. An empty caPEM
+// selects the system's root CAs.
 func Start(endpoint string, caPEM []byte) (*Proxy, error) {
 	to, err := url.Parse(endpoint)
 	if err != nil {
@@ -64,7 +63,7 @@ func Start(endpoint string, caPEM []byte) (*Proxy, error) {
 	if len(caPEM) > 0 {
 		p.trust.RootCAs = x509.NewCertPool()
 		if !p.trust.RootCAs.AppendCertsFromPEM(caPEM) {
-			return nil, errors.New("the CA holds no certificate")
+			return nil, errors.New("the CA contains no certificate")
 		}
 	}
 	if p.identity, err = newIdentity(); err != nil {
@@ -78,13 +77,13 @@ func Start(endpoint string, caPEM []byte) (*Proxy, error) {
 	return p, nil
 }
 
-// URL is what the provider takes for the endpoint.
+// URL returns the endpoint for the provider to use.
 func (p *Proxy) URL() string { return "https://" + p.listener.Addr().String() }
 
-// CAPEM is the authority that has signed the proxy's certificate.
+// CAPEM returns the CA certificate that signed the proxy's certificate.
 func (p *Proxy) CAPEM() []byte { return p.identity.pem }
 
-// Close ends all connections.
+// Close closes all connections.
 func (p *Proxy) Close() error {
 	err := p.listener.Close()
 	p.MendAll()
@@ -94,8 +93,8 @@ func (p *Proxy) Close() error {
 	return err
 }
 
-// Away cuts all connections and takes no others, as a node does that has no power,
-// until it is called with false.
+// Away(true) aborts all connections and rejects new ones, like a node without power, until
+// Away(false).
 func (p *Proxy) Away(away bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -142,7 +141,7 @@ func (p *Proxy) forget(conn net.Conn) {
 	delete(p.conns, conn)
 }
 
-// abort closes a connection without a farewell.
+// abort resets a connection without a graceful close.
 func abort(conn net.Conn) {
 	if tcp, ok := conn.(*net.TCPConn); ok {
 		_ = tcp.SetLinger(0)
@@ -150,13 +149,13 @@ func abort(conn net.Conn) {
 	_ = conn.Close()
 }
 
-// How an exchange ends that is the last one of its connection.
+// The results of the last exchange on a connection.
 var (
 	errEnd  = errors.New("the connection ends")
 	errLost = errors.New("the connection is cut")
 )
 
-// serve passes on what comes by one connection, by one to the endpoint.
+// serve forwards one client connection over one connection to the endpoint.
 func (p *Proxy) serve(conn net.Conn) {
 	client := tls.Server(conn, p.identity.config)
 	if client.HandshakeContext(context.Background()) != nil {
@@ -175,13 +174,13 @@ func (p *Proxy) serve(conn net.Conn) {
 	if !errors.Is(err, errEnd) {
 		return
 	}
-	// Lest the kernel throw the last answer away with the connection.
+	// Drain the client, so that the kernel does not discard the last response with the connection.
 	_ = client.CloseWrite()
 	_ = client.SetReadDeadline(time.Now().Add(lingerTime))
 	_, _ = io.Copy(io.Discard, client)
 }
 
-// side is one end of what is passed through. raw is the current message, to the byte.
+// side is one end of a proxied connection. raw holds the exact bytes of the current message.
 type side struct {
 	net.Conn
 	in  *bufio.Reader
@@ -195,12 +194,12 @@ func newSide(conn net.Conn) *side {
 	return s
 }
 
-// exchange passes one call on, and its answer back, as far as no fault is in the way.
+// exchange forwards one request and its response, subject to faults.
 func (p *Proxy) exchange(client, pve *side) error {
 	client.raw.Reset()
 	pve.raw.Reset()
-	// PVE ends a connection that is silent for a while: so does the proxy, at once,
-	// or the next call would be lost between the two.
+	// PVE closes idle connections. The proxy must then close the client's at once, or the next call
+	// would be lost in between.
 	answered := make(chan error, 1)
 	go func() {
 		_, err := pve.in.Peek(1)

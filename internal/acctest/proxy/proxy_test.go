@@ -14,7 +14,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// start is a lab with a proxy before it, and a hand that goes through the proxy.
+// start returns a lab, a proxy in front of it, and a raw client that uses the proxy.
 func start(t *testing.T) (*pvelab.Lab, *proxy.Proxy, *byhand.Hand) {
 	t.Helper()
 	lab, err := pvelab.New(pvelab.Options{Speed: 1000})
@@ -43,7 +43,7 @@ func makePool(t *testing.T, hand *byhand.Hand, name string) error {
 	return hand.Call(t.Context(), http.MethodPost, "/pools", byhand.Params{"poolid": name}, nil)
 }
 
-// TestFaults holds what the client gets of a call and whether PVE has done it.
+// TestFaults checks what the client receives and whether PVE processed the call.
 func TestFaults(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -57,7 +57,7 @@ func TestFaults(t *testing.T) {
 		"595":           {proxy.Fault{Status: 595, Text: "No route to host"}, "595 No route to host", false},
 		"596 when done": {proxy.Fault{Status: 596, Text: "Connection timed out", Done: true}, "596 Connection timed out", true},
 		"an error":      {proxy.Fault{Status: 500, Text: "out of order"}, "500 out of order", false},
-		"lock time-out": {proxy.LockTimeout("POST", "", 100), "", true}, // A call by hand is made again.
+		"lock time-out": {proxy.LockTimeout("POST", "", 100), "", true}, // The raw client retries.
 		"delayed":       {proxy.Fault{Delay: time.Millisecond}, "", true},
 		"not yet":       {proxy.Fault{Skip: 9, Drop: pvelab.DropBefore}, "", true},
 		"another call":  {proxy.Fault{Path: "/pool", Drop: pvelab.DropBefore}, "", true},
@@ -78,7 +78,7 @@ func TestFaults(t *testing.T) {
 			if exists := makePool(t, direct, "test") != nil; exists != c.done {
 				t.Errorf("PVE has done it: %t, want %t", exists, c.done)
 			}
-			must(t, makePool(t, hand, "other")) // It happened once.
+			must(t, makePool(t, hand, "other")) // The fault fires only once.
 		})
 	}
 }
@@ -93,7 +93,7 @@ func saysOne(err error, texts []string) bool {
 	return false
 }
 
-// TestChanges: what only reads does not meet a fault of changes.
+// A fault with Changes set does not match reads.
 func TestChanges(t *testing.T) {
 	t.Parallel()
 	_, between, hand := start(t)
@@ -104,7 +104,7 @@ func TestChanges(t *testing.T) {
 	}
 }
 
-// TestHold keeps an answer back until the fault is mended, and acts at the call.
+// A held response waits until the fault is removed, and Then runs at the call.
 func TestHold(t *testing.T) {
 	t.Parallel()
 	_, between, hand := start(t)
@@ -128,12 +128,11 @@ func TestHold(t *testing.T) {
 	}
 }
 
-// TestPassing holds that PVE's own words and ends of connections go through, and
-// what is counted of them.
+// PVE's messages and closed connections pass through, and are counted.
 func TestPassing(t *testing.T) {
 	t.Parallel()
 	lab, between, hand := start(t)
-	for range 150 { // More than PVE answers on one connection.
+	for range 150 { // More than PVE serves on one connection.
 		must(t, hand.Call(t.Context(), http.MethodGet, "/nodes/pve1/qemu/9000/config", nil, nil))
 	}
 	err := hand.Call(t.Context(), http.MethodGet, "/nodes/pve1/qemu/4711/config", nil, nil)
@@ -153,7 +152,7 @@ func TestPassing(t *testing.T) {
 	}
 }
 
-// TestAway cuts what is open and takes no others.
+// An offline proxy aborts open connections and rejects new ones.
 func TestAway(t *testing.T) {
 	t.Parallel()
 	_, between, hand := start(t)

@@ -1,5 +1,5 @@
-// Package spelling makes up odd configurations of a table's settings: whatever of
-// them passes a plan has to be applied, and to settle.
+// Package spelling generates unusual configurations of a table's settings. Any that passes the plan
+// must apply, and then plan empty.
 package spelling
 
 import (
@@ -13,25 +13,25 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
-// Samples are a value for each setting whose form does not tell one, by its path
-// without slots, such as "cloud_init.user"; and under the path of a map the slot that
-// is tried, with what a device there needs beside.
+// Samples has a value for each setting whose form does not imply one, keyed by its path without
+// slots, such as "cloud_init.user". The path of a map holds the slot to test, with the other
+// attributes that a device there needs.
 type Samples map[string]any
 
-// Slot is a slot to try, and what is configured there in each case.
+// Slot is a slot to test, with the attributes that every case sets there.
 type Slot struct {
 	Name   string
 	Beside protocol.Object
 }
 
-// Case is an odd configuration of one setting or group.
+// Case is an unusual configuration of one setting or group.
 type Case struct {
 	Name   string
 	Config protocol.Object
 }
 
-// Cases makes up configurations of each setting of a table in odd spellings, and of
-// each group as null, empty, and with nothing but empty groups.
+// Cases generates configurations with each setting of a table in unusual spellings, and with each
+// group null, empty, and containing only empty groups.
 func Cases(table *settings.Group, samples Samples) []Case {
 	w := &writer{samples: samples}
 	w.group(table, "", func(config protocol.Object) protocol.Object { return config })
@@ -65,7 +65,7 @@ func (w *writer) group(g *settings.Group, at string, in wrap) {
 	}
 }
 
-// sub tries a group below another one.
+// sub adds the cases of a nested group.
 func (w *writer) sub(g *settings.Group, at string, in wrap) {
 	here := at + g.Name
 	within := func(content protocol.Object) protocol.Object { return in(protocol.Object{g.Name: content}) }
@@ -105,7 +105,7 @@ func (w *writer) sub(g *settings.Group, at string, in wrap) {
 	w.group(g, here+".", within)
 }
 
-// spellings are values of a setting, each of which PVE may keep in another way.
+// spellings returns values for a setting that PVE might normalize.
 func (w *writer) spellings(s *settings.Setting, at string) []any {
 	sample := w.samples[at]
 	switch f := s.Form.(type) {
@@ -147,12 +147,12 @@ func items(sample any, words []string, at string) []string {
 	}
 	given, _ := sample.([]string)
 	if len(given) < 2 {
-		panic("two samples are wanted for " + at)
+		panic("two samples are required for " + at)
 	}
 	return given
 }
 
-// lists are some texts as a list, and several of them in one text.
+// lists returns variants of a list, including several items joined in one string.
 func lists(given []string) []any {
 	all := func(texts ...string) []any {
 		list := []any{}

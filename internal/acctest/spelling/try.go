@@ -9,9 +9,9 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// Try applies each case to a guest, beside what the guest is otherwise and in place of
-// the case before: what passes the plan is applied, and afterwards there is nothing left
-// to plan. manage begins with a guest that is not there yet; several are tried at once.
+// Try applies each case to a guest, merged into base and replacing the previous case. A case that
+// passes the plan must apply, and the next plan must be empty. manage returns a guest that does not
+// exist yet. Several guests are tested in parallel.
 func Try(t *testing.T, workers int, manage func() *protocol.Resource, base protocol.Object, cases []Case) {
 	t.Helper()
 
@@ -23,7 +23,7 @@ func Try(t *testing.T, workers int, manage func() *protocol.Resource, base proto
 		group.Go(func() {
 			guest := manage()
 			if said := guest.Apply(t, base); guest.State == nil || len(said.Errors()) != 0 {
-				t.Errorf("the guest is not made: %s", said)
+				t.Errorf("the guest was not created: %s", said)
 			}
 			before := "nothing"
 			for each := range todo {
@@ -47,24 +47,24 @@ func Try(t *testing.T, workers int, manage func() *protocol.Resource, base proto
 	}
 	close(todo)
 	group.Wait()
-	t.Logf("%d cases, of which the plan refuses %d", len(cases), refused)
+	t.Logf("%d cases, of which the plan rejects %d", len(cases), refused)
 	if refused > 2*len(cases)/3 {
-		t.Error("the plan refuses most of it: little was tried")
+		t.Error("the plan rejects most cases, so little was tested")
 	}
 }
 
-// settles applies a configuration and wants an empty plan after it. It reports
-// whether the plan takes the configuration.
+// settles applies a configuration and checks that the next plan is empty. It reports whether the
+// plan accepted the configuration.
 func settles(t *testing.T, guest *protocol.Resource, name string, config protocol.Object) bool {
 	t.Helper()
 
 	plan, said := guest.Plan(t, config)
 	if plan == nil {
-		t.Logf("%s is refused: %s", name, said.Errors())
+		t.Logf("%s is rejected: %s", name, said.Errors())
 		return false
 	}
 	if said := plan.Apply(t).Errors(); len(said) != 0 {
-		t.Errorf("%s passes the plan and is refused in the apply: %s", name, said)
+		t.Errorf("%s passes the plan but fails in the apply: %s", name, said)
 		return true
 	}
 	guest.Refresh(t)
@@ -74,12 +74,12 @@ func settles(t *testing.T, guest *protocol.Resource, name string, config protoco
 		if again != nil {
 			changes = strings.Join(again.Changes(t), ", ")
 		}
-		t.Errorf("%s never settles: %s would change again. %s", name, changes, said)
+		t.Errorf("%s causes a permanent diff: %s would change again. %s", name, changes, said)
 	}
 	return true
 }
 
-// merge is an object with what another one has beside or in its place.
+// merge returns base with the attributes of more merged in recursively.
 func merge(base, more protocol.Object) protocol.Object {
 	merged := maps.Clone(base)
 	for name, each := range more {

@@ -17,12 +17,12 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
-var update = flag.Bool("update", false, "write the guide of settings from the table")
+var update = flag.Bool("update", false, "regenerate the settings guide from the table")
 
-// guidesDir has the guides, as seen from the packages of resources.
+// guidesDir is the directory of the guides, relative to a resource package.
 const guidesDir = "../../../templates/guides/"
 
-// TestGuide holds the guide against the table, or writes it.
+// TestGuide checks that the guide matches the table, or updates it.
 func (k Table) TestGuide(t *testing.T) {
 	t.Helper()
 	t.Parallel()
@@ -34,11 +34,11 @@ func (k Table) TestGuide(t *testing.T) {
 	got, err := os.ReadFile(file) //nolint:gosec // A page of this repository.
 	must(t, err)
 	if diff := cmp.Diff(string(got), want); diff != "" {
-		t.Errorf("run go generate, for the table has changed: %s", diff)
+		t.Errorf("the table has changed, run go generate: %s", diff)
 	}
 }
 
-// guide is the page but for the table of PVE's keys.
+// guide renders the page, except for the table of PVE's keys.
 func (k Table) guide() string {
 	page := new(strings.Builder)
 	fmt.Fprintf(page, "%s\n## The %s\n", k.Head, k.Kind)
@@ -52,12 +52,12 @@ func (k Table) guide() string {
 	return page.String()
 }
 
-// comesAndGoes says when a group's devices do so.
+// comesAndGoes describes when adding or removing a group's devices takes effect.
 func (k Table) comesAndGoes(g *settings.Group) string {
 	const taken = "Removing it from the configuration removes it from the guest"
 	switch {
 	case g.Lasting:
-		return "\nIt is always there, and stays when it is no longer configured.\n"
+		return "\nIt always exists. Removing it from the configuration leaves it on the guest.\n"
 	case g.Slots != nil:
 		return fmt.Sprintf("\nAdding or removing a device takes effect: %s. %s%s.\n", running(g.Live), taken, k.Removals[g.Name])
 	case g.Device != "":
@@ -89,14 +89,14 @@ func (k Table) writeSettings(page *strings.Builder, g *settings.Group, at, key s
 	page.WriteString("\n| attribute | in PVE | no longer configured | running |\n|---|---|---|---|\n")
 	for i := range g.Settings {
 		s := &g.Settings[i]
-		isGiven := s.Source == settings.Secret && s.Live == settings.AtRestart // When the guest is made, and never after.
+		isGiven := s.Source == settings.Secret && s.Live == settings.AtRestart // Only set when the guest is created.
 		if s.Source != settings.Local && s.Source != settings.Reported && !isGiven {
 			fmt.Fprintf(page, "| `%s` | %s | %s | %s |\n", s.Name, k.where(s, at, key), removed(s), strings.Join(append([]string{running(s.Live)}, notes(s)...), "; "))
 		}
 	}
 }
 
-// where is what PVE calls a setting.
+// where returns PVE's name for a setting.
 func (k Table) where(s *settings.Setting, at, key string) string {
 	if s.Source == settings.Secret {
 		for name, attribute := range k.Otherwise {
@@ -126,7 +126,7 @@ func removed(s *settings.Setting) string {
 	return "`" + word(s.Absent) + "`"
 }
 
-// word is a value as a configuration writes it.
+// word formats a value as it is written in a configuration.
 func word(value attr.Value) string {
 	switch value := value.(type) {
 	case types.String:
@@ -162,7 +162,7 @@ func running(l settings.Live) string {
 	return "next start"
 }
 
-// notes are what bounds the use of a setting.
+// notes returns the restrictions on a setting.
 func notes(s *settings.Setting) []string {
 	var notes []string
 	_, isFlag := s.Form.(settings.Boolean)
@@ -187,7 +187,7 @@ func notes(s *settings.Setting) []string {
 	return notes
 }
 
-// guideKeys is the table of PVE's keys.
+// guideKeys renders the table of PVE's keys.
 func (k Table) guideKeys(t *testing.T) string {
 	t.Helper()
 	attributes := map[string][]string{}
@@ -197,7 +197,7 @@ func (k Table) guideKeys(t *testing.T) string {
 		}
 	}
 	page := new(strings.Builder)
-	fmt.Fprintf(page, "\n## PVE's keys\n\nWhat each parameter of PVE that makes a %s or changes its configuration is here.\n\n| in PVE | here |\n|---|---|\n", k.Kind)
+	fmt.Fprintf(page, "\n## PVE's keys\n\nThe attribute for each parameter that PVE accepts when it creates or updates a %s.\n\n| in PVE | here |\n|---|---|\n", k.Kind)
 	for _, key := range k.parameters(t, 9) {
 		fmt.Fprintf(page, "| `%s` | %s |\n", key.name, k.hereIs(key.name, attributes[key.name]))
 	}

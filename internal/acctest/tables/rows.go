@@ -8,7 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// Test holds the table against itself and against PVE's API.
+// Test checks the table for consistency, and against PVE's API.
 func (k Table) Test(t *testing.T) {
 	t.Helper()
 	t.Parallel()
@@ -17,7 +17,7 @@ func (k Table) Test(t *testing.T) {
 	t.Run("root's keys", k.TestRoot)
 }
 
-// TestRows wants each row to be complete.
+// TestRows checks that each row is complete.
 func (k Table) TestRows(t *testing.T) {
 	t.Helper()
 	t.Parallel()
@@ -49,13 +49,12 @@ func (k Table) testUses(t *testing.T, uses []settings.Use) {
 	t.Helper()
 	for _, use := range uses {
 		if _, known := privileges.CapabilityOf(use.Capability); !known || use.Action == "" || (use.Object == "") != (use.Name == nil) {
-			t.Errorf("%q is no whole use of a capability", use.Capability)
+			t.Errorf("the use of capability %q is unknown or incomplete", use.Capability)
 		}
 	}
 }
 
-// FuzzTexts holds that a setting's text writes the setting and no other, whichever it
-// is.
+// FuzzTexts checks that no value of a setting can inject another property.
 func (k Table) FuzzTexts(f *testing.F) {
 	var all []placed
 	for _, p := range k.all() {

@@ -11,13 +11,12 @@ import (
 	"testing"
 )
 
-// schemaDir has what PVE's API viewer says of each method, of both versions, as seen from
-// the packages of resources.
+// schemaDir is the directory of both versions' API schemas, relative to a resource package.
 const schemaDir = "../../../pvelab/internal/apischema/"
 
-// Declared is what the schema of a major version says of the parameters of some calls, by
-// name. A call is a method and a path, such as "PUT /nodes/{node}/firewall/options". One that
-// the schema lacks fails the test.
+// Declared returns the parameters of some calls, by name, from the schema of a major version. A
+// call is a method and a path, such as "PUT /nodes/{node}/firewall/options". A call that is not in
+// the schema fails the test.
 func Declared(t *testing.T, version int, calls ...string) map[string]json.RawMessage {
 	t.Helper()
 	raw, err := os.ReadFile(fmt.Sprintf("%s%d.jsonl", schemaDir, version))
@@ -40,21 +39,21 @@ func Declared(t *testing.T, version int, calls ...string) map[string]json.RawMes
 	return declared
 }
 
-// parameter is one of PVE's, with the properties that its value has.
+// parameter is a PVE parameter, with the properties of its value.
 type parameter struct {
 	name       string
 	properties []string
-	// isNamed is set where the properties are those of a format that PVE's schema names:
-	// of these only the newest version is known.
+	// isNamed is set if the properties come from a named format, of which only the newest version
+	// is known.
 	isNamed bool
 }
 
-// has reports whether a setting of these properties is in the parameter's value.
+// has reports whether the parameter's value contains a setting with these properties.
 func (p parameter) has(properties []string) bool {
 	return len(p.properties) == 0 || properties == nil || slices.ContainsFunc(properties, func(each string) bool { return slices.Contains(p.properties, each) })
 }
 
-// parameters are those that make a guest or change its configuration, by name.
+// parameters returns the parameters for creating or updating a guest, sorted by name.
 func (k Table) parameters(t *testing.T, version int) []parameter {
 	t.Helper()
 	raw, err := os.ReadFile(schemaDir + "formats.json")
@@ -70,7 +69,7 @@ func (k Table) parameters(t *testing.T, version int) []parameter {
 	return slices.SortedFunc(maps.Values(found), func(a, b parameter) int { return strings.Compare(a.name, b.name) })
 }
 
-// parameterOf reads a parameter's format, without other names for properties.
+// parameterOf parses a parameter's format, omitting property aliases.
 func parameterOf(t *testing.T, parameterName string, format json.RawMessage, named map[string]map[string]json.RawMessage) parameter {
 	t.Helper()
 	var keys map[string]json.RawMessage

@@ -1,6 +1,6 @@
-// Package tables holds the table of settings of a kind of guests against PVE's API: each
-// parameter there, and each property of its value, is an attribute or has a reason for
-// being none. It also writes the guide that the table makes.
+// Package tables checks a guest kind's table of settings against PVE's API. Each parameter, and
+// each property of its value, must be an attribute or have a documented reason not to be. The
+// package also generates the guide from the table.
 package tables
 
 import (
@@ -14,37 +14,36 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// Table is a kind's table of settings, and what the tests have to know beside it.
+// Table is a guest kind's table of settings, with the additional data that the tests need.
 type Table struct {
 	*settings.Group
-	// Kind is what the guide calls a guest, API its part of the paths of PVE's API.
+	// Kind is the guide's word for the guest, and API its segment in PVE's API paths.
 	Kind, API string
-	// Otherwise are the parameters that have attributes outside of the table.
+	// Otherwise maps parameters to attributes that are outside the table.
 	Otherwise map[string]string
-	// NotOurs are the parameters that are no attributes, and why; and properties of their
-	// values, such as "boot.legacy", or ".media" of whatever has it.
+	// NotOurs maps parameters that are not attributes to the reason. A key may also be a property,
+	// such as "boot.legacy", or ".media" for that property of any parameter.
 	NotOurs map[string]string
-	// Root are the parameters, or their properties, of which root@pam alone may set all.
+	// Root lists the parameters or properties that only root@pam may set, whatever the value.
 	Root []string
-	// Guide is the guide's file, Head its beginning.
+	// Guide is the guide's file name, and Head its introduction.
 	Guide, Head string
-	// Removals are what the guide says besides of devices that are no longer configured,
-	// by the group's name.
+	// Removals has the guide's additional text on removing a device, by group name.
 	Removals map[string]string
 }
 
-// placed is a setting of the table, and where PVE has it.
+// placed is a setting in the table, with its keys in PVE.
 type placed struct {
 	path    string
 	keys    []string
 	setting *settings.Setting
 }
 
-// properties are the names that PVE has for the setting in a key's value; nil for all of
-// the value.
+// properties returns PVE's names for the setting within a key's value, or nil if it is the whole
+// value.
 func (p placed) properties() []string { return p.setting.Place.Properties() }
 
-// keysOf are the parameters of a group's devices, as PVE's schema names them.
+// keysOf returns the parameters of a group's devices, as PVE's schema names them.
 func keysOf(g *settings.Group) []string {
 	switch {
 	case g.Device != "":
@@ -61,7 +60,7 @@ func keysOf(g *settings.Group) []string {
 	return keys
 }
 
-// all are the settings that PVE has.
+// all returns the settings that are stored in PVE.
 func (k Table) all() []placed {
 	var all []placed
 	var visit func(g *settings.Group, at string, keys []string)
@@ -95,7 +94,7 @@ func (p placed) is(key, property string) bool {
 	return slices.Contains(p.keys, key) && (properties == nil || property == "" || slices.Contains(properties, property))
 }
 
-// reason is why a parameter, or one of its properties, is no attribute.
+// reason returns why a parameter, or one of its properties, is not an attribute.
 func (k Table) reason(key, property string) string {
 	if property == "" {
 		return k.NotOurs[key]
@@ -103,8 +102,8 @@ func (k Table) reason(key, property string) string {
 	return cmp.Or(k.NotOurs[key], k.NotOurs[key+"."+property], k.NotOurs["."+property])
 }
 
-// TestKeys wants each parameter of PVE, and each property of its value, to be an attribute
-// or to have a reason for being none; and each setting to be there, from its version on.
+// TestKeys checks that each PVE parameter, and each property of its value, is an attribute or has a
+// reason not to be. It also checks that each setting exists in PVE from its stated version on.
 func (k Table) TestKeys(t *testing.T) {
 	t.Helper()
 	t.Parallel()
@@ -118,7 +117,7 @@ func (k Table) TestKeys(t *testing.T) {
 				reasons[key.name], reasons[key.name+"."+property], reasons["."+property] = true, true, true
 				ours := k.Otherwise[key.name] != "" || slices.ContainsFunc(all, func(p placed) bool { return p.is(key.name, property) })
 				if ours == (reason != "") {
-					t.Errorf("PVE %d: %s %s: an attribute: %t, a reason for none: %q", version.Major, key.name, property, ours, reason)
+					t.Errorf("PVE %d: %s %s: is an attribute: %t, reason not to be one: %q", version.Major, key.name, property, ours, reason)
 				}
 			}
 		}
@@ -139,8 +138,8 @@ func (k Table) TestKeys(t *testing.T) {
 	}
 }
 
-// TestRoot wants those settings to be root's whole that no privilege is enough for, and no
-// others.
+// TestRoot checks that exactly the settings listed in Root are restricted to root@pam for every
+// value.
 func (k Table) TestRoot(t *testing.T) {
 	t.Helper()
 	t.Parallel()
@@ -167,7 +166,7 @@ func (k Table) TestRoot(t *testing.T) {
 	}
 }
 
-// isRoots reports whether root alone may give a setting any value.
+// isRoots reports whether only root may set a setting, whatever its value.
 func isRoots(s *settings.Setting) bool {
 	return s.Root != nil && !slices.ContainsFunc([]string{"socket", "spice"}, func(value string) bool { return !s.Root(value) })
 }

@@ -1,5 +1,5 @@
-// Package pvetest has what tests of the client, and of what is done with it, share: a PVE
-// that answers by a script, and ways with the lab. It knows no client.
+// Package pvetest has helpers for tests of the client and its users: a scripted PVE, and shortcuts
+// for the lab. It does not import the client.
 package pvetest
 
 import (
@@ -23,23 +23,23 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// Step is one exchange that a test expects: the call, and what is answered.
+// Step is one exchange that a test expects: the call and its response.
 type Step struct {
 	Call string
-	// form is what the call has to carry, among others.
+	// form lists parameters that the call must include.
 	form map[string]string
 	data any
-	// status and message are an answer other than success.
+	// status and message describe an error response.
 	status  int
 	message string
 	Params  map[string]string
-	// lost cuts the connection instead of answering.
+	// lost aborts the connection instead of responding.
 	lost bool
-	// then runs before the answer.
+	// then runs before the response is sent.
 	then func()
 }
 
-// Play is a PVE that expects exactly these calls in this order.
+// Play returns a fake PVE that expects exactly these calls, in this order.
 func Play(t *testing.T, steps ...Step) http.Handler {
 	t.Helper()
 	s := &scripted{t: t, steps: steps}
@@ -51,7 +51,7 @@ func Play(t *testing.T, steps ...Step) http.Handler {
 	return s
 }
 
-// Serve has a PVE listen, and returns its address and its certificate.
+// Serve starts a TLS server for handler and returns its URL and certificate.
 func Serve(t testing.TB, handler http.Handler) (endpoint string, ca []byte) {
 	t.Helper()
 	server := httptest.NewTLSServer(handler)
@@ -59,10 +59,10 @@ func Serve(t testing.TB, handler http.Handler) (endpoint string, ca []byte) {
 	return server.URL, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
 }
 
-// Quorate answers for a node that is in no cluster when it is asked for its quorum, and
-// leaves the rest to the handler.
+// Quorate responds to quorum checks as a standalone node would, and passes all other requests to
+// handler.
 func Quorate(handler http.Handler) http.Handler {
-	// The client checks that once, by HA's status.
+	// The client confirms that once, through the HA status.
 	var said, checked atomic.Bool
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch call := CallOf(r); {
@@ -80,7 +80,7 @@ func Quorate(handler http.Handler) http.Handler {
 // On expects a call such as "GET /nodes/pve1/tasks?source=active".
 func On(call string) Step { return Step{Call: call} }
 
-// With wants a parameter to be in the call.
+// With requires a parameter in the call.
 func (s Step) With(key, value string) Step {
 	s.form = maps.Clone(s.form)
 	if s.form == nil {
@@ -90,19 +90,19 @@ func (s Step) With(key, value string) Step {
 	return s
 }
 
-// Data answers with it.
+// Data sets the response's data.
 func (s Step) Data(data any) Step { s.data = data; return s }
 
-// Fail answers with an error.
+// Fail responds with an error.
 func (s Step) Fail(status int, message string) Step {
 	s.status, s.message = status, message
 	return s
 }
 
-// Cut loses the answer.
+// Cut drops the response.
 func (s Step) Cut() Step { s.lost = true; return s }
 
-// And does something before the answer.
+// And runs then before the response is sent.
 func (s Step) And(then func()) Step { s.then = then; return s }
 
 type scripted struct {
@@ -140,19 +140,19 @@ func (s *scripted) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	Respond(w, next)
 }
 
-// CallOf names a request as [On] does.
+// CallOf formats a request in the form that [On] takes.
 func CallOf(r *http.Request) string {
 	call := r.Method + " " + strings.TrimPrefix(r.URL.Path, "/api2/json")
 	if r.URL.RawQuery != "" {
 		call += "?" + r.URL.Query().Encode()
 	}
 	if ListGuests == call+"?type=vm" {
-		return ListGuests // The view lists storages too, which are no matter here.
+		return ListGuests // The view also lists storages, which do not matter here.
 	}
 	return call
 }
 
-// Respond writes a step's answer.
+// Respond writes a step's response.
 func Respond(w http.ResponseWriter, s Step) {
 	body := map[string]any{"data": s.data}
 	if s.message != "" {
@@ -168,25 +168,25 @@ func Respond(w http.ResponseWriter, s Step) {
 	_ = json.NewEncoder(w).Encode(body)
 }
 
-// IdleClock passes the time instead of waiting.
+// IdleClock is a fake clock that advances instead of sleeping.
 type IdleClock struct {
 	mu  sync.Mutex
 	now time.Time
-	// tired ends the context of [IdleClock.Tire].
+	// tired cancels the context of [IdleClock.Tire].
 	tired context.CancelFunc
 }
 
-// NewIdleClock starts in the year of the recordings.
+// NewIdleClock returns a clock set to the year of the recordings.
 func NewIdleClock() *IdleClock { return &IdleClock{now: time.Unix(1796000000, 0)} }
 
-// Now is the time.
+// Now returns the fake time.
 func (c *IdleClock) Now() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.now
 }
 
-// Sleep passes the time.
+// Sleep advances the clock by d.
 func (c *IdleClock) Sleep(ctx context.Context, d time.Duration) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -197,7 +197,7 @@ func (c *IdleClock) Sleep(ctx context.Context, d time.Duration) error {
 	return ctx.Err()
 }
 
-// Tire returns a context that ends as soon as somebody sleeps.
+// Tire returns a context that is canceled at the next Sleep.
 func (c *IdleClock) Tire(t *testing.T) context.Context {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -207,7 +207,7 @@ func (c *IdleClock) Tire(t *testing.T) context.Context {
 	return ctx
 }
 
-// What tells guests apart in these tests.
+// The values that identify guests in these tests.
 const (
 	UIDA = "7d9c1f6e-0000-4000-8000-000000000001"
 	UIDB = "7d9c1f6e-0000-4000-8000-000000000002"
@@ -216,7 +216,7 @@ const (
 	CTime = 1795997230
 )
 
-// PendingOf is an answer of GET …/pending.
+// PendingOf returns a response to GET …/pending.
 func PendingOf(values map[string]string) []map[string]any {
 	var entries []map[string]any
 	for _, key := range slices.Sorted(maps.Keys(values)) {
@@ -225,8 +225,8 @@ func PendingOf(values map[string]string) []map[string]any {
 	return entries
 }
 
-// ConfigOf is the configuration of a VM that carries a marker, changed by
-// key, value, key, value; an empty value removes the key.
+// ConfigOf returns the configuration of a VM with a marker. changes are key-value pairs, and an
+// empty value removes the key.
 func ConfigOf(marker codec.Marker, changes ...string) []map[string]any {
 	values := map[string]string{
 		"name": "web", "description": "hello\n\n" + marker.String(), "digest": "d1", "memory": "512",
@@ -242,17 +242,18 @@ func ConfigOf(marker codec.Marker, changes ...string) []map[string]any {
 	return PendingOf(values)
 }
 
-// StubConfig is what PVE shows of a guest of which no disk is done.
+// StubConfig returns what PVE shows for a clone before its first disk is copied.
 func StubConfig() []map[string]any {
 	return PendingOf(map[string]string{"description": " qmclone temporary file", "lock": "clone", "digest": "d0"})
 }
 
-// UPIDOf is the id of a task on pve1.
+// UPIDOf returns the ID of a task on pve1.
 func UPIDOf(kind, id string) string {
 	return "UPID:pve1:0000A2C5:000C7B33:6B0CD66F:" + kind + ":" + id + ":terraform@pve!test:"
 }
 
-// TaskSteps is a task that ends at the first look. A failed one's log is read.
+// TaskSteps returns the steps of a task that has ended by the first poll. If it failed, its log is
+// read.
 func TaskSteps(upid, exit string) []Step {
 	path := "GET /nodes/pve1/tasks/" + upid
 	steps := []Step{On(path + "/status").Data(map[string]any{"status": "stopped", "exitstatus": exit})}
@@ -276,13 +277,12 @@ func Steps(parts ...any) []Step {
 	return all
 }
 
-// VMResource is a VM in the cluster's list.
+// VMResource returns a VM's entry in the cluster's list.
 func VMResource(vmid int, node, name string) map[string]any {
 	return map[string]any{"type": "qemu", "id": "qemu/x", "vmid": vmid, "node": node, "name": name, "status": "running"}
 }
 
-// What PVE says of a guest that is not there or not to be seen, and the calls that tests
-// answer most.
+// PVE's errors for a missing or invisible guest, and the calls that tests script most often.
 const (
 	NotHere      = "Configuration file 'nodes/pve1/qemu-server/10000.conf' does not exist"
 	NoAudit      = "Permission check failed (/vms/10000, VM.Audit)"
@@ -292,30 +292,30 @@ const (
 	ProveAbsence = "GET /cluster/nextid?vmid=10000"
 )
 
-// TakenStep is PVE saying that id 10000 is taken.
+// TakenStep returns PVE's response that VMID 10000 is taken.
 func TakenStep() Step {
 	s := On(ProveAbsence).Fail(400, "Parameter verification failed.")
 	s.Params = map[string]string{"vmid": "VM 10000 already exists"}
 	return s
 }
 
-// What VM 10000 is when it is read.
+// The results of reading VM 10000.
 var (
-	// Creating is our marker until the creation has come to its end.
+	// Creating is the marker of a managed guest until its creation completes.
 	Creating     = codec.Marker{UID: UIDA, VMID: 10000, Creating: true}
 	OursHere     = On(ReadGuest).Data(ConfigOf(codec.Marker{UID: UIDA, VMID: 10000}))
 	StrangerHere = On(ReadGuest).Data(ConfigOf(codec.Marker{UID: UIDB, VMID: 10000}))
-	// ForeignHere is a VM that nobody here made.
+	// ForeignHere is a VM without a marker.
 	ForeignHere = On(ReadGuest).Data(ConfigOf(codec.Marker{}, "description", ""))
 	GoneNow     = Steps(On(ReadGuest).Fail(500, NotHere), On(ListGuests).Data(nil), On(ProveAbsence).Data("10000"))
 )
 
-// Found is VM 10000 as it is found by a command, which does not know its node.
+// Found returns the steps by which a command finds VM 10000 without knowing its node.
 func Found(config Step) []Step {
 	return Steps(On(ListGuests).Data([]any{VMResource(10000, "pve1", "web")}), config)
 }
 
-// NoError ends a test that has an error.
+// NoError fails the test on an error.
 func NoError(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
@@ -323,7 +323,7 @@ func NoError(t *testing.T, err error) {
 	}
 }
 
-// Mutations counts the requests that changed something.
+// Mutations lists the non-GET calls between two counts.
 func Mutations(before, after pvelab.Count) (calls []string) {
 	for call := range after.Sub(before).Requests {
 		if !strings.HasPrefix(call, "GET ") {
@@ -333,12 +333,12 @@ func Mutations(before, after pvelab.Count) (calls []string) {
 	return calls
 }
 
-// VMPath is a path of a VM.
+// VMPath returns an API path below a VM.
 func VMPath(node string, vmid int, rest ...string) string {
 	return "/" + strings.Join(append([]string{"nodes", node, "qemu", strconv.Itoa(vmid)}, rest...), "/")
 }
 
-// User makes a user with privileges by path, and a token of his.
+// User creates a user with privileges by path, and returns a token for that user.
 func User(t *testing.T, admin *byhand.Hand, number int, granted map[string][]string) (id, secret string) {
 	t.Helper()
 
@@ -358,19 +358,19 @@ func User(t *testing.T, admin *byhand.Hand, number int, granted map[string][]str
 	return answer.ID, answer.Value
 }
 
-// The templates of containers that a lab has.
+// The lab's container templates.
 const (
 	OldTemplate = "local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"
 	NewTemplate = "local:vztmpl/debian-13-standard_13.1-2_amd64.tar.zst"
 )
 
-// Hurry is a clock that waits a thousandth of what it is asked to.
+// Hurry is a clock that sleeps for a thousandth of the requested time.
 type Hurry struct{}
 
-// Now is the time.
+// Now returns the real time.
 func (Hurry) Now() time.Time { return time.Now() }
 
-// Sleep waits a thousandth.
+// Sleep sleeps for a thousandth of d.
 func (Hurry) Sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():
@@ -380,24 +380,24 @@ func (Hurry) Sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// SwiftClock waits a hundredth of what it is asked to, and skips the rest. Between waits
-// it goes as the machine's does, so that a slow call does not count a hundredfold.
+// SwiftClock sleeps for a hundredth of the requested time and skips the rest. Between sleeps it
+// runs at real speed, so that a slow call does not count a hundredfold.
 type SwiftClock struct {
 	mu      sync.Mutex
 	skipped time.Duration
 }
 
-// NewSwiftClock begins at the machine's time.
+// NewSwiftClock returns a clock that starts at the real time.
 func NewSwiftClock() *SwiftClock { return &SwiftClock{} }
 
-// Now is the machine's time and what was skipped.
+// Now returns the real time plus the skipped time.
 func (s *SwiftClock) Now() time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return time.Now().Add(s.skipped)
 }
 
-// Sleep lets d pass, or returns the error of ctx. Waits at the same time do not add up.
+// Sleep advances the clock by d, or returns the error of ctx. Concurrent sleeps do not add up.
 func (s *SwiftClock) Sleep(ctx context.Context, d time.Duration) error {
 	end := s.Now().Add(d)
 	select {
