@@ -12,7 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// The answers below are shortened from recordings of PVE 9.2 and 8.4.
+// The responses below are shortened from recordings of PVE 9.2 and 8.4.
 
 func TestCluster(t *testing.T) {
 	t.Parallel()
@@ -42,7 +42,7 @@ func TestCluster(t *testing.T) {
 	}
 }
 
-// TestTagsKeepCase: the cluster is asked once for all guests.
+// TestTagsKeepCase checks that the cluster's options are read once for all guests.
 func TestTagsKeepCase(t *testing.T) {
 	t.Parallel()
 	for answer, want := range map[string]bool{
@@ -70,8 +70,8 @@ func TestVMIDFreeProvesOnlyWhatWasAnswered(t *testing.T) {
 	}
 }
 
-// TestVersionIsReadOnce: a caller that waits for another's read gives up with its
-// own context.
+// TestVersionIsReadOnce also checks that a caller waiting for another's read stops when its own
+// context ends.
 func TestVersionIsReadOnce(t *testing.T) {
 	t.Parallel()
 	asked, release := make(chan struct{}), make(chan struct{})
@@ -98,7 +98,7 @@ func TestVersionIsReadOnce(t *testing.T) {
 	}
 }
 
-// TestSignInTellsTheVersion holds that the version is not asked for again after it.
+// TestSignInTellsTheVersion checks that the version is not requested again after the login check.
 func TestSignInTellsTheVersion(t *testing.T) {
 	t.Parallel()
 
@@ -110,8 +110,8 @@ func TestSignInTellsTheVersion(t *testing.T) {
 	}
 }
 
-// TestNodeOfUnknownStatus: a node that has just booted calls the others unknown until their
-// next broadcast, though they run.
+// TestNodeOfUnknownStatus checks that an unknown node counts as online. A node that has just booted
+// lists the others as unknown until their next broadcast.
 func TestNodeOfUnknownStatus(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t).on("GET /nodes", data(`[{"node":"pve1","status":"online"},{"node":"pve2","status":"unknown"}]`))

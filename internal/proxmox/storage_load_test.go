@@ -42,7 +42,7 @@ func logged(lines ...string) reply {
 	return data(`[{"n":1,"t":"` + strings.Join(lines, `"},{"n":2,"t":"`) + `"}]`)
 }
 
-// TestLoad holds what becomes of a file that is loaded, by what PVE says.
+// TestLoad checks the outcome of a download for each kind of PVE response.
 func TestLoad(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -117,7 +117,7 @@ func TestLoad(t *testing.T) {
 	}
 }
 
-// TestIsMadeBy holds what proves that a task has made a file.
+// TestIsMadeBy checks what proves that a task created a file.
 func TestIsMadeBy(t *testing.T) {
 	t.Parallel()
 	const (
@@ -157,7 +157,7 @@ func TestIsMadeBy(t *testing.T) {
 	}
 }
 
-// TestLoadAsks holds what each source sends.
+// TestLoadAsks checks the request that each source sends.
 func TestLoadAsks(t *testing.T) {
 	t.Parallel()
 	const appliance = "POST /nodes/pve1/aplinfo"
@@ -181,8 +181,8 @@ func TestLoadAsks(t *testing.T) {
 	}
 }
 
-// TestLoadInterrupted: a task that nobody waits for any more is stopped, and one that was
-// faster has made the file.
+// TestLoadInterrupted checks that an abandoned task is stopped, and that it counts as successful if
+// it finished first.
 func TestLoadInterrupted(t *testing.T) {
 	t.Parallel()
 	for exit, stopped := range map[string]bool{"received interrupt": true, "OK": false} {
@@ -203,7 +203,8 @@ func TestLoadInterrupted(t *testing.T) {
 	}
 }
 
-// TestLoadAwaitsOthers: whoever loads the same file is waited for, and never stopped.
+// TestLoadAwaitsOthers checks that another download of the same file is waited for, and never
+// stopped.
 func TestLoadAwaitsOthers(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -236,15 +237,15 @@ func TestLoadAwaitsOthers(t *testing.T) {
 	}
 }
 
-// TestUploadOverNobody: PVE replaces a file that is there when an upload ends, so that the
-// end is not sent where one has come meanwhile.
+// TestUploadOverNobody checks that the end of an upload is not sent if the file has appeared in the
+// meantime, because PVE would overwrite it.
 func TestUploadOverNobody(t *testing.T) {
 	t.Parallel()
 	const upload = "POST /nodes/pve1/storage/local/upload"
 	content := bytes.Repeat([]byte("x"), 1<<20)
 	file := LocalFile{Size: int64(len(content)), SHA256: "ab", Open: func() io.Reader { return bytes.NewReader(content) }}
 	pve := newRecordedPVE(t).on(loadTasks, data(`[]`)).on(uploadTasks, data(`[]`)).on(loadList, data(`[]`), data(loadedFile)).on(upload, data(`"`+uploadTask+`"`))
-	one := func(o *Options) { o.Limits.Requests = 1 } // The look takes no room from others.
+	one := func(o *Options) { o.Limits.Requests = 1 } // The nested check must not need a request slot.
 	_, err := pve.client(t, one).Storage.Load(t.Context(), loadedTo, file, nil)
 	var exists *FileExistsError
 	if !errors.As(err, &exists) || exists.Found.Size != 332775 {
@@ -256,7 +257,7 @@ func TestUploadOverNobody(t *testing.T) {
 	}
 }
 
-// TestUploadInterrupted: what is not whole leaves nothing.
+// TestUploadInterrupted checks that an incomplete upload leaves nothing behind.
 func TestUploadInterrupted(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -271,7 +272,7 @@ func TestUploadInterrupted(t *testing.T) {
 	}
 }
 
-// TestLostUpload: the answer is lost, and another upload is at work, too.
+// TestLostUpload loses the response while another upload is also running.
 func TestLostUpload(t *testing.T) {
 	t.Parallel()
 	const (
@@ -290,7 +291,7 @@ func TestLostUpload(t *testing.T) {
 	}
 }
 
-// TestDeleteFile deletes the file that was made, and no other one.
+// TestDeleteFile checks that only the expected file is deleted.
 func TestDeleteFile(t *testing.T) {
 	t.Parallel()
 	const (

@@ -16,8 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// uploadServer takes uploads as pveproxy does, lists what it took, and can lose
-// answers.
+// uploadServer accepts uploads like pveproxy, lists them, and can drop responses.
 type uploadServer struct {
 	*httptest.Server
 	t testing.TB
@@ -33,16 +32,16 @@ type uploadServer struct {
 }
 
 type troubles struct {
-	// loseBefore and loseAfter are the numbers of answers to uploads that are
-	// lost, before or after the file was taken.
+	// loseBefore and loseAfter are the numbers of upload responses to drop before and after the
+	// file is stored.
 	loseBefore, loseAfter int
-	// noList refuses the content list.
+	// noList makes the content list fail.
 	noList bool
-	// shrink is what the listed size lacks.
+	// shrink is subtracted from the listed size.
 	shrink int64
-	// slowSSH loses the answers to uploads for another node than the endpoint's.
+	// slowSSH drops the responses to uploads for nodes other than the endpoint's.
 	slowSSH bool
-	// shared is set where all nodes see the storage.
+	// shared is set if all nodes see the storage.
 	shared bool
 }
 
@@ -261,7 +260,7 @@ func largeUpload() Upload {
 	}
 }
 
-// TestUploadIsStreamed counts what 32 MiB allocate: buffers, and no copy of the
+// TestUploadIsStreamed checks that uploading 32 MiB allocates only buffers, and no copy of the
 // file.
 func TestUploadIsStreamed(t *testing.T) {
 	s := newUploadServer(t)
@@ -280,8 +279,7 @@ func TestUploadIsStreamed(t *testing.T) {
 	}
 }
 
-// BenchmarkUpload32MiB shows how much memory an upload of 32 MiB takes, the
-// server's share included.
+// BenchmarkUpload32MiB measures the memory of a 32 MiB upload, including the server's share.
 func BenchmarkUpload32MiB(b *testing.B) {
 	s := newUploadServer(b)
 	client, file := s.client(b), largeUpload()

@@ -39,9 +39,9 @@ func TestVolumeUsers(t *testing.T) {
 		}
 	}
 	for call, want := range map[string]int{
-		"GET /cluster/resources":           2, // Always anew.
-		"GET /nodes/pve1/qemu/101/pending": 3, // It names the volume: each time anew.
-		"GET /nodes/pve1/qemu/104/pending": 1, // It does not.
+		"GET /cluster/resources":           2, // Never cached.
+		"GET /nodes/pve1/qemu/101/pending": 3, // It refers to the volume, so it is read again each time.
+		"GET /nodes/pve1/qemu/104/pending": 1, // It does not, so it is cached.
 		"GET /nodes/pve1/qemu/106/pending": 1,
 	} {
 		if n := pve.count(call); n != want {
@@ -50,8 +50,8 @@ func TestVolumeUsers(t *testing.T) {
 	}
 }
 
-// TestVolumeUsersOfNodeAway holds that a volume may be in use as long as a VM
-// cannot be asked.
+// TestVolumeUsersOfNodeAway checks that a volume counts as possibly in use while a VM is
+// unreachable.
 func TestVolumeUsersOfNodeAway(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t).
@@ -68,8 +68,8 @@ func TestVolumeUsersOfNodeAway(t *testing.T) {
 	}
 }
 
-// TestVolumeUsersAreSharedAndFresh deletes 100 images of a cluster of 100 VMs: no
-// VM is read for each of them, and no VM's word is taken that may have changed.
+// TestVolumeUsersAreSharedAndFresh deletes 100 images in a cluster of 100 VMs. VMs are not read
+// once per image, and no possibly stale configuration is trusted.
 func TestVolumeUsersAreSharedAndFresh(t *testing.T) {
 	t.Parallel()
 	const vms, images, changing = 100, 100, 120
@@ -132,7 +132,7 @@ func TestVolumeUsersAreSharedAndFresh(t *testing.T) {
 	users(0)
 	wantReads("just within the time", vms)
 
-	// Our own change of a VM is seen at once, and of no other.
+	// The client's own change to a VM is seen immediately, and invalidates no other VM.
 	pvetest.NoError(t, client.VMs.Update(t.Context(), owned(changing), ConfigUpdate{Set: map[string]string{"ide2": image(1)}}))
 	now(pending(changing), data(`[{"key":"ide2","value":"`+image(1)+`,media=cdrom"}]`))
 	if found := users(1); found != 1 {
@@ -140,7 +140,7 @@ func TestVolumeUsersAreSharedAndFresh(t *testing.T) {
 	}
 	wantReads("after an own change", vms+2)
 
-	// A VM that is new, and one that is still being cloned.
+	// A new VM, and one that is still being cloned.
 	const fresh, clone = 300, 301
 	now(resourcesCall, list(fresh, clone))
 	now(pending(fresh), data(`[{"key":"ide2","value":"`+image(2)+`,media=cdrom"}]`))
@@ -153,7 +153,7 @@ func TestVolumeUsersAreSharedAndFresh(t *testing.T) {
 		t.Errorf("%d VMs use the image that a clone came with", found)
 	}
 
-	// One that is gone when it is asked, and another one that gets its id.
+	// A VM that is deleted before it is read, and another that gets its VMID.
 	const gone = 302
 	now(resourcesCall, list(fresh, clone, gone))
 	now(pending(gone), failure(http.StatusInternalServerError, "Configuration file 'nodes/pve1/qemu-server/302.conf' does not exist"))
@@ -167,16 +167,15 @@ func TestVolumeUsersAreSharedAndFresh(t *testing.T) {
 	}
 	now(resourcesCall, list(fresh, clone))
 
-	// The VM that was changed was read late; the clone, of which nothing but its
-	// lock is known, is asked again.
+	// The changed VM was read recently. The clone shows only its lock, so it is read again.
 	before := reads()
 	clock.advance(time.Millisecond)
 	users(0)
 	wantReads("after the time", before+vms-1+1)
 }
 
-// TestVolumeUsersThatMove: a VM that is no longer where the list had it is looked
-// for, and is no user only where it is gone.
+// TestVolumeUsersThatMove checks that a VM that left its listed node is searched for, and is
+// skipped only if it no longer exists.
 func TestVolumeUsersThatMove(t *testing.T) {
 	t.Parallel()
 	const volid = "seeds:iso/a.iso"
@@ -205,8 +204,8 @@ func TestVolumeUsersThatMove(t *testing.T) {
 	}
 }
 
-// TestVolumeUsersAfterATask: what a VM said while a task of it ran is not believed
-// when that has ended.
+// TestVolumeUsersAfterATask checks that a configuration read during a VM's task is discarded when
+// the task ends.
 func TestVolumeUsersAfterATask(t *testing.T) {
 	t.Parallel()
 	const pending, image = "GET /nodes/pve1/qemu/110/pending", "seeds:iso/a.iso"

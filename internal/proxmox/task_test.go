@@ -30,7 +30,7 @@ func upid(t *testing.T, s string) codec.UPID {
 	return u
 }
 
-// taskAnswer is a task's status as recorded.
+// taskAnswer returns a task status response, as recorded from PVE.
 func taskAnswer(exit string) reply {
 	status := `"status":"running"`
 	if exit != "" {
@@ -142,9 +142,8 @@ func TestWaitIsInterrupted(t *testing.T) {
 	}
 }
 
-// TestPollingSlowsDown holds how late the end of a task is noticed against how
-// often it is asked for: short tasks are most of what a guest takes, and each
-// question is a connection of its own.
+// TestPollingSlowsDown checks the trade-off between how late a task's end is noticed and how often
+// it is polled. Short tasks make up most of a guest's time, and each poll needs its own connection.
 func TestPollingSlowsDown(t *testing.T) {
 	t.Parallel()
 	for takes, want := range map[time.Duration]struct {
@@ -175,7 +174,7 @@ func TestPollingSlowsDown(t *testing.T) {
 	}
 }
 
-// waited is how late the end of a task is noticed, and after how many polls.
+// waited returns how late a task's end is noticed, and after how many polls.
 func waited(t *testing.T, takes time.Duration) (late time.Duration, polls int) {
 	t.Helper()
 	clock := newFakeClock()

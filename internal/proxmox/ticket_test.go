@@ -23,7 +23,7 @@ func ticketReply(name string) reply {
 	return data(fmt.Sprintf(`{"username":%q,"ticket":"PVE:%s::abc/+=","CSRFPreventionToken":"csrf-%s"}`, testUser, name, name))
 }
 
-// byPassword signs in instead of using a token.
+// byPassword configures a password login instead of a token.
 func byPassword(o *Options) {
 	o.TokenID, o.TokenSecret = "", ""
 	o.Username, o.Password = testUser, testPassword
@@ -56,8 +56,8 @@ func TestSignIn(t *testing.T) {
 	}
 }
 
-// TestTicketIsRenewed before PVE's two hours are over, and once more when PVE
-// refuses it: a refused call has not begun.
+// TestTicketIsRenewed checks that a ticket is renewed before PVE's two hours expire, and again when
+// PVE rejects it. A rejected call has not started, so it is resent.
 func TestTicketIsRenewed(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t).on(signInCall, ticketReply("one"), ticketReply("two"), ticketReply("three")).
@@ -78,7 +78,7 @@ func TestTicketIsRenewed(t *testing.T) {
 	}
 }
 
-// TestParallelSignIn: a hundred calls at once sign in once.
+// TestParallelSignIn checks that a hundred concurrent calls log in once.
 func TestParallelSignIn(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t).on(signInCall, ticketReply("one")).on("GET /pools", data("[]"))
@@ -97,7 +97,7 @@ func TestParallelSignIn(t *testing.T) {
 	}
 }
 
-// TestRefusedPassword is not tried again, for no call.
+// TestRefusedPassword checks that no call tries a rejected password again.
 func TestRefusedPassword(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t).on(signInCall, failure(401, "authentication failure"))
@@ -133,8 +133,8 @@ func TestSecondFactor(t *testing.T) {
 	}
 }
 
-// TestLostSignIn: the call in hand was not sent, so that it is nothing lost, and
-// may be repeated.
+// TestLostSignIn checks that a call is retried after a lost login response, because the call itself
+// was never sent.
 func TestLostSignIn(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t).on(signInCall, lost(), ticketReply("one")).on("POST /pools", data("null"))
@@ -147,7 +147,7 @@ func TestLostSignIn(t *testing.T) {
 	}
 }
 
-// TestPasswordFile is read again when the ticket is no longer accepted.
+// TestPasswordFile checks that the file is read again when the ticket is rejected.
 func TestPasswordFile(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "password")
@@ -172,7 +172,7 @@ func TestPasswordFile(t *testing.T) {
 	}
 }
 
-// TestSignInElsewhere: a node that is away is no reason to give up.
+// TestSignInElsewhere checks that the login fails over from an unreachable node.
 func TestSignInElsewhere(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t).on(signInCall, ticketReply("one")).on("POST /pools", data("null"))

@@ -28,7 +28,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// certificate makes one that signs itself, for a host name, until a time.
+// certificate creates a self-signed certificate with a host name and an expiry time.
 func certificate(t *testing.T, name string, until time.Time) tls.Certificate {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -63,7 +63,7 @@ func withCertificate(t *testing.T, c tls.Certificate) (pve *recordedPVE, resumed
 		}
 		_, _ = fmt.Fprintf(w, `{"data":%s}`, versionData)
 	}))
-	server.Config.ErrorLog = log.New(io.Discard, "", 0) // Refused handshakes are the point.
+	server.Config.ErrorLog = log.New(io.Discard, "", 0) // Failed handshakes are expected.
 	server.TLS = &tls.Config{Certificates: []tls.Certificate{c}, MinVersion: tls.VersionTLS12}
 	server.StartTLS()
 	t.Cleanup(server.Close)
@@ -126,8 +126,8 @@ func TestTrust(t *testing.T) {
 	}
 }
 
-// TestPinnedEndpoints: each node has a certificate of its own, so that one is
-// pinned for each endpoint.
+// TestPinnedEndpoints checks that one certificate can be pinned per endpoint, since each node has
+// its own.
 func TestPinnedEndpoints(t *testing.T) {
 	t.Parallel()
 	here, there := certificate(t, "127.0.0.1", time.Now().Add(time.Hour)), certificate(t, "127.0.0.1", time.Now().Add(time.Hour))
@@ -189,8 +189,8 @@ func TestPlainHTTPServer(t *testing.T) {
 	}
 }
 
-// TestSessionsAreResumed matters since PVE closes the connection after every
-// protected call; a pinned certificate must hold for resumed sessions too.
+// TestSessionsAreResumed checks TLS session resumption, which matters because PVE closes the
+// connection after every protected call. Pinning must also work for resumed sessions.
 func TestSessionsAreResumed(t *testing.T) {
 	t.Parallel()
 	c := certificate(t, "127.0.0.1", time.Now().Add(time.Hour))
@@ -208,7 +208,7 @@ func TestSessionsAreResumed(t *testing.T) {
 	}
 }
 
-// fingerprint writes a fingerprint as openssl does.
+// fingerprint formats a fingerprint like openssl.
 func fingerprint(sum [sha256.Size]byte) string {
 	return strings.TrimSuffix(regexp.MustCompile("..").ReplaceAllString(strings.ToUpper(hex.EncodeToString(sum[:])), "$0:"), ":")
 }

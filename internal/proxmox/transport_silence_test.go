@@ -14,8 +14,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// TestSilentNode: a node that accepts connections and never answers costs one wait for
-// PVE's proxy, however many guests are asked for.
+// TestSilentNode checks that a node that accepts connections but never responds costs one proxy
+// timeout, however many guests are read.
 func TestSilentNode(t *testing.T) {
 	t.Parallel()
 	clock := newFakeClock()
@@ -45,8 +45,8 @@ func TestSilentNode(t *testing.T) {
 	}
 	all.Wait()
 	before := asked.Load()
-	// Three connections are shared. That of the first answer may go to one more, before
-	// that answer is read.
+	// Three connections are shared. One more read may get the first response's connection before
+	// that response is processed.
 	if most := int32(4); before > most {
 		t.Errorf("%d reads waited for the node, more than %d", before, most)
 	}
@@ -58,7 +58,7 @@ func TestSilentNode(t *testing.T) {
 	}
 }
 
-// TestSilentStorage: a storage that hangs says nothing of its node.
+// TestSilentStorage checks that a hanging storage does not mark its node as unresponsive.
 func TestSilentStorage(t *testing.T) {
 	t.Parallel()
 	clock := newFakeClock()
@@ -83,7 +83,7 @@ func TestSilentStorage(t *testing.T) {
 	}
 }
 
-// TestMissedNode: what the cluster knows to be offline is given up at once.
+// TestMissedNode checks that a node that the cluster lists as offline is not retried.
 func TestMissedNode(t *testing.T) {
 	t.Parallel()
 	const guests = "GET /nodes/pve2/qemu"
@@ -107,8 +107,8 @@ func TestMissedNode(t *testing.T) {
 	}
 }
 
-// TestMissedNodeThatIsAnEndpoint: that an endpoint does not answer says nothing against
-// the one that does, and misses the node.
+// TestMissedNodeThatIsAnEndpoint checks that an unreachable endpoint is not held against the
+// working one, which reports the node as offline.
 func TestMissedNodeThatIsAnEndpoint(t *testing.T) {
 	t.Parallel()
 	const guests = "GET /nodes/pve2/qemu"

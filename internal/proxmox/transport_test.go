@@ -23,7 +23,7 @@ import (
 
 const versionData = `{"version":"9.2.11","release":"9.2","repoid":"14a22df35955d97d"}`
 
-// deadHost is an address that nobody listens at.
+// deadHost returns an address that nothing listens on.
 func deadHost(t *testing.T) string {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -96,7 +96,7 @@ func TestReadsAreRepeated(t *testing.T) {
 	tests := map[string]struct {
 		path  string
 		first []reply
-		// calls is 0 for a read that ends only when it has been made for long enough.
+		// calls is 0 for a read that is retried until a time limit.
 		calls int
 		fails bool
 	}{
@@ -187,9 +187,8 @@ func TestMutations(t *testing.T) {
 	}
 }
 
-// TestMutationIsNeverResentByNetHTTP has a server that keeps connections and
-// closes one of them after it has read a request, the moment at which net/http
-// repeats a request on its own.
+// TestMutationIsNeverResentByNetHTTP uses a server that keeps connections open and closes one after
+// reading a request, which is when net/http would resend the request by itself.
 func TestMutationIsNeverResentByNetHTTP(t *testing.T) {
 	t.Parallel()
 	for _, method := range []string{http.MethodPost, http.MethodPut, http.MethodDelete} {
@@ -379,8 +378,8 @@ func TestClusterIdentity(t *testing.T) {
 	}
 }
 
-// TestEndpointIsLostWhileChecked: nothing of a mutation was sent when the check
-// before it fails, so that it may be made elsewhere, or later.
+// TestEndpointIsLostWhileChecked checks that a mutation is sent elsewhere or later if the preceding
+// cluster check fails, because none of it was sent.
 func TestEndpointIsLostWhileChecked(t *testing.T) {
 	t.Parallel()
 	const check, cluster = "GET /cluster/status", `[{"type":"cluster","name":"dc1","quorate":1}]`
@@ -457,7 +456,7 @@ func TestLogHidesSecrets(t *testing.T) {
 	}
 }
 
-// TestRefusedPathIsNotSent also holds that nothing counts as begun.
+// TestRefusedPathIsNotSent also checks that the call does not count as started.
 func TestRefusedPathIsNotSent(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t)

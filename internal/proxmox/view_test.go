@@ -48,7 +48,8 @@ func TestViewIsShared(t *testing.T) {
 	}
 }
 
-// TestOffers: what is not surely well in the cluster's list is left to the node.
+// TestOffers checks that Offers returns false unless the cluster's list clearly shows a usable
+// storage.
 func TestOffers(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t).on(resourcesCall, data(`[
@@ -78,8 +79,8 @@ func TestOffers(t *testing.T) {
 	}
 }
 
-// TestPermissionsOfAGuestJustMade: PVE lists each member of a pool by itself, so that
-// what was read before a guest was made lacks it.
+// TestPermissionsOfAGuestJustMade checks that privileges are read again after a create. PVE lists
+// each pool member separately, so an earlier read lacks the new guest.
 func TestPermissionsOfAGuestJustMade(t *testing.T) {
 	t.Parallel()
 	const task = "UPID:pve1:00002148:0003D6F1:6B0CC050:qmclone:9000:root@pam!lab:"
@@ -153,8 +154,7 @@ func TestViewExpiresAndIsDropped(t *testing.T) {
 
 func second[T any](_ T, err error) error { return err }
 
-// TestViewIsSwept holds that what is too old to be told is not kept, whether or not
-// it is ever asked for again.
+// TestViewIsSwept checks that expired entries are removed even if they are never requested again.
 func TestViewIsSwept(t *testing.T) {
 	t.Parallel()
 	clock := newFakeClock()
@@ -198,8 +198,8 @@ func TestViewForgetsErrors(t *testing.T) {
 	}
 }
 
-// TestViewOutlivesItsFirstCaller has the caller that began a read give up: the
-// others still get it, from that one call.
+// TestViewOutlivesItsFirstCaller cancels the caller that started a read. The others still get the
+// result of that one call.
 func TestViewOutlivesItsFirstCaller(t *testing.T) {
 	t.Parallel()
 	asked, release := make(chan struct{}), make(chan struct{})
@@ -229,8 +229,7 @@ func TestViewOutlivesItsFirstCaller(t *testing.T) {
 	}
 }
 
-// TestDropDuringARead: what was read before a change must not serve those who
-// ask after it.
+// TestDropDuringARead checks that a read started before a change does not serve later callers.
 func TestDropDuringARead(t *testing.T) {
 	t.Parallel()
 	asked, release := make(chan struct{}), make(chan struct{})

@@ -1,5 +1,5 @@
-// Package apierrors has the errors of calls to PVE, and says what they mean. PVE tells most
-// of them apart by text alone.
+// Package apierrors defines and classifies the errors of calls to PVE. Most of PVE's errors can be
+// distinguished only by their text.
 package apierrors
 
 import (
@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// PVE tells most of its errors apart by text alone. This file is the one place
-// that reads those texts; they were taken from answers of PVE 9.2 and 8.4.
+// Most of PVE's errors can be distinguished only by their text. This file is the only place that
+// matches those texts, which come from responses of PVE 9.2 and 8.4.
 var (
 	textNotFound = regexp.MustCompile(`Configuration file '[^']*' does not exist` +
 		`|unable to find configuration file for VM` +
@@ -21,15 +21,16 @@ var (
 		`|(sdn|sdn vnet|sdn subnet|status server entry|ACME account config file|ACME plugin(?: ID)?|mapping|endpoint|matcher) '[^']*' (does not exist|not found|not defined)` +
 		`|ha groups have been migrated to rules` +
 		`|\b[Nn]o such (ha rule|ha group|task|storage|resource|user|token|job|replication job|alias|IPSet|security group|cluster node)\b`)
-	// textNoConfig names the guest whose configuration is not there.
+	// textNoConfig captures the VMID of the guest whose configuration is missing.
 	textNoConfig = regexp.MustCompile(`Configuration file 'nodes/[^/']+/(?:qemu-server|lxc)/(\d+)\.conf' does not exist` +
 		`|unable to find configuration file for (?:VM|CT) (\d+)`)
-	// textNoVolume is what a list of volumes ends with when one of them goes.
+	// textNoVolume matches the error of a volume list when a volume is deleted while it is being
+	// listed.
 	textNoVolume    = regexp.MustCompile(`Could not open '|No such file or directory`)
 	textLocked      = regexp.MustCompile(`\b(VM|CT)( \d+)? is locked\b`)
 	textLockTimeout = regexp.MustCompile(`can't lock file '[^']*' - got timeout|got lock request timeout`)
-	// A worker that writes the configuration of an id that is taken on another
-	// node fails with the cluster file system's EEXIST.
+	// A worker that writes the configuration for a VMID that is taken on another node fails with
+	// EEXIST from the cluster file system.
 	textExists = regexp.MustCompile(`\balready exists\b|\balready defined\b|\bFile exists\b`)
 	textDigest = regexp.MustCompile(`checksum mismatch \(file change by other user\?\)` +
 		`|detected modified configuration`)
@@ -38,13 +39,13 @@ var (
 	textNoPool     = regexp.MustCompile(`pool '[^']*' does not exist`)
 	// A node that is not, or no longer, a member of the cluster.
 	textNoNode = regexp.MustCompile(`hostname lookup '[^']*' failed|no such cluster node '`)
-	// Without quorum the cluster's files are read-only. Not every call asks before it
+	// Without quorum, the cluster's files are read-only. Not every call checks for quorum before it
 	// writes.
 	textNoQuorum = regexp.MustCompile(`\bno quorum\b|/etc/pve/\S+ - Permission denied`)
 	textNoWorker = regexp.MustCompile(`got (no|strange) worker upid|starting worker failed`)
-	// A task that ends meanwhile interrupts what its daemon is just reading, such as how
-	// a container is ("failed to read from command socket"). A container that stops meanwhile,
-	// whoever's it is, hangs up on the daemon, and fails the list of all.
+	// A task that ends at the same moment interrupts the daemon's current read, such as of a
+	// container's status ("failed to read from command socket"). Any container that stops at that
+	// moment closes the daemon's connection, which fails the whole list.
 	textInterrupted = regexp.MustCompile(`: Interrupted system call|command socket: (Connection reset by peer|Broken pipe)|short read on command socket`)
 	textRunning     = regexp.MustCompile(`\b(VM|CT) \d+ is running\b|\balready running\b|container is running` +
 		`|the source CT is running`)
@@ -53,10 +54,10 @@ var (
 	textStopped      = regexp.MustCompile(`\b(VM|CT) \d+ not running\b`)
 	textAgent        = regexp.MustCompile(`(?i)QEMU guest agent is not running|No QEMU guest agent configured` +
 		`|VM \d+ (is )?not running` +
-		// One that restarts, as in an upgrade of its package, leaves a command
-		// without an answer (PVE 8 says qmp, PVE 9 qga).
+		// An agent that restarts, as in a package upgrade, leaves a command without a response (PVE
+		// 8 says qmp, PVE 9 qga).
 		`|VM \d+ (qmp|qga) command 'guest-[^']*' failed - |unable to connect to VM \d+ qga socket`)
-	// What an agent itself answers: guests of the RHEL family let it open no files.
+	// An error from the agent itself. On RHEL-family guests, for example, it may not open files.
 	textAgentRefused = regexp.MustCompile(`^Agent error: `)
 	textNoTicket     = regexp.MustCompile(`No ticket`)
 	textCSRF         = regexp.MustCompile(`csrf`)
@@ -71,16 +72,16 @@ var (
 	textNoBridge = regexp.MustCompile(`bridge '[^']*' does not exist|no sdn vnet ID specified`)
 	textNoSpace  = regexp.MustCompile(`(?i)no space left on device|not enough (free )?space|insufficient free space` +
 		`|exceeds the size of thin pool|out of space`)
-	// A download leaves a file alone that has its name.
+	// A download does not overwrite an existing file.
 	textFileTaken  = regexp.MustCompile(`refusing to override existing file '|checksum mismatch: got '[^']*' != expect '[^']*', aborting`)
 	textFolderGone = regexp.MustCompile(`import failed: cp: cannot create regular file '[^']*': No such file or directory` +
 		`|download failed: /\S+: No such file or directory`)
-	// What was loaded is not what was wanted.
+	// The transferred data does not match the expected checksum.
 	textChecksum = regexp.MustCompile(`checksum mismatch: got '[^']*' != expect '[^']*'$`)
 )
 
-// texts are all that PVE says in an error: message, parameters' errors, a
-// task's exit status and the end of its log.
+// texts returns all of PVE's texts in an error: the message, parameter errors, a task's exit status
+// and the end of its log.
 func texts(err error) []string {
 	found := reasons(err)
 	var task *TaskError
@@ -90,8 +91,8 @@ func texts(err error) []string {
 	return found
 }
 
-// reasons are the texts that name the cause: the log of a task is left out,
-// which may tell of things that were overcome.
+// reasons returns the texts that state the cause. It omits the task log, which may mention problems
+// that the task recovered from.
 func reasons(err error) []string {
 	var found []string
 	if e, ok := Answer(err); ok {
@@ -111,15 +112,14 @@ func says(texts []string, pattern *regexp.Regexp) bool {
 	return slices.ContainsFunc(texts, pattern.MatchString)
 }
 
-// IsNotFound reports whether PVE said that something does not exist. It may be
-// the object itself or another one that the call named, and never a guest that it
-// did not name, see [IsOfAnother].
+// IsNotFound reports whether PVE said that something does not exist. That may be the object itself
+// or another one named in the call, but never an unrelated guest: see [IsOfAnother].
 func IsNotFound(err error) bool {
 	return HasStatus(err, http.StatusNotFound) || says(reasons(err), textNotFound) && !IsOfAnother(err)
 }
 
-// NotFound is what PVE said does not exist, in its own words; "" where it was a guest's
-// configuration, or nothing was named.
+// NotFound returns PVE's own words for what does not exist, or "" if it is a guest's configuration
+// or nothing was named.
 func NotFound(err error) string {
 	for _, text := range reasons(err) {
 		if found := textNotFound.FindString(text); strings.HasSuffix(found, "does not exist") && !strings.HasPrefix(found, "Configuration") {
@@ -129,46 +129,42 @@ func NotFound(err error) string {
 	return ""
 }
 
-// IsLocked reports whether the guest is locked, by its configuration ("VM is
-// locked (clone)") or because another call held its lock file too long. Also
-// true of a task that ended so.
+// IsLocked reports whether a call or task failed because the guest is locked, either in its
+// configuration ("VM is locked (clone)") or because another call held its lock file too long.
 func IsLocked(err error) bool { return says(reasons(err), textLocked) || IsLockTimeout(err) }
 
-// IsLockTimeout reports whether a lock could not be had in time: the same may
-// be tried again. Also true of a task that ended so.
+// IsLockTimeout reports whether a call or task timed out waiting for a lock. It may be retried.
 func IsLockTimeout(err error) bool { return says(reasons(err), textLockTimeout) }
 
-// IsPermission reports whether PVE refused for lack of a privilege, or because
-// only root may do it.
+// IsPermission reports whether PVE rejected a call because a privilege is missing or only root may
+// make it.
 func IsPermission(err error) bool {
 	if says(reasons(err), textRootOnly) {
 		return true
 	}
-	// An unknown pool is a 403 too.
+	// An unknown pool also results in a 403.
 	return HasStatus(err, http.StatusForbidden) && !says(reasons(err), textNoPool)
 }
 
-// IsSameSize reports whether a container's volume has the size that it was to grow to. A VM's
-// resize succeeds then.
+// IsSameSize reports whether a container's volume already has the requested size. For a VM, such a
+// resize succeeds.
 func IsSameSize(err error) bool { return says(reasons(err), textSameSize) }
 
-// IsExists reports whether what was to be made exists already: somebody
-// else's, until proven otherwise. Also true of a task that ended so.
+// IsExists reports whether a call or task failed because the object to create already exists.
+// Assume that it is unmanaged until proven otherwise.
 func IsExists(err error) bool { return says(reasons(err), textExists) }
 
-// IsRunning reports whether PVE refused because the guest runs. Also true of a
-// task that ended so.
+// IsRunning reports whether a call or task failed because the guest is running.
 func IsRunning(err error) bool { return says(reasons(err), textRunning) }
 
-// IsStillRunning reports whether a VM's system did not shut down in time.
+// IsStillRunning reports whether a VM did not shut down in time.
 func IsStillRunning(err error) bool { return says(reasons(err), textStillRunning) }
 
-// IsStopped reports whether PVE refused because the guest does not run.
+// IsStopped reports whether PVE rejected a call because the guest is not running.
 func IsStopped(err error) bool { return says(reasons(err), textStopped) }
 
-// IsUnavailable reports whether nobody could answer: the endpoint or the node
-// behind it cannot be reached, is no member of the cluster, or has no quorum. It says
-// nothing about the object.
+// IsUnavailable reports whether no node could serve the call: the endpoint or the target node is
+// unreachable, is not a cluster member, or has no quorum. It says nothing about the object.
 func IsUnavailable(err error) bool {
 	var cut *NoQuorumError
 	if IsConnection(err) || errors.As(err, &cut) {
@@ -178,15 +174,15 @@ func IsUnavailable(err error) bool {
 	return ok && (IsGateway(e.Status) || says(reasons(err), textNoNode))
 }
 
-// IsConnection reports whether a request got no answer.
+// IsConnection reports whether a request got no response.
 func IsConnection(err error) bool {
 	var e *ConnectionError
 	return errors.As(err, &e)
 }
 
-// IsGateway tells the statuses of a proxy that got no answer: PVE's own between
-// nodes (595 no connection, 596 to 599 a connection that failed later; they
-// stem from the AnyEvent library), or one in front of PVE.
+// IsGateway reports whether a status comes from a proxy that got no response. That is either a
+// proxy in front of PVE, or PVE's own between nodes, which uses the AnyEvent library's codes: 595
+// for no connection, and 596 to 599 for one that failed later.
 func IsGateway(status int) bool {
 	switch status {
 	case StatusNoConnection, 596, 597, 598, 599,
@@ -197,18 +193,17 @@ func IsGateway(status int) bool {
 	}
 }
 
-// StatusNoConnection is PVE's proxy saying that it could not connect to the
-// node that was to answer, so that nothing has begun.
+// StatusNoConnection means that PVE's proxy could not connect to the target node, so nothing has
+// started.
 const StatusNoConnection = 595
 
-// IsUnauthorized reports whether PVE did not accept the credentials.
+// IsUnauthorized reports whether PVE rejected the credentials.
 func IsUnauthorized(err error) bool { return HasStatus(err, http.StatusUnauthorized) }
 
-// IsDigestMismatch reports whether the configuration was changed by somebody
-// else after it had been read.
+// IsDigestMismatch reports whether someone else changed the configuration after it was read.
 func IsDigestMismatch(err error) bool { return says(reasons(err), textDigest) }
 
-// IsNotImplemented reports whether this version of PVE knows no such call.
+// IsNotImplemented reports whether this PVE version does not have the call.
 func IsNotImplemented(err error) bool { return HasStatus(err, http.StatusNotImplemented) }
 
 // IsLostAnswer reports whether the error is a [*LostAnswerError].
@@ -217,39 +212,35 @@ func IsLostAnswer(err error) bool {
 	return errors.As(err, &e)
 }
 
-// IsNoWorker reports whether PVE could not start the worker of a task ("got no
-// worker upid", seen on parallel deletes). Nothing had begun when it was seen;
-// look, check ownership again, then repeat.
+// IsNoWorker reports whether PVE could not start a task's worker ("got no worker upid", seen with
+// parallel deletes). In the observed cases nothing had started. Read the guest and check its
+// ownership again before retrying.
 func IsNoWorker(err error) bool { return says(reasons(err), textNoWorker) }
 
-// IsOverload reports whether a heavy task failed because PVE had too much to do. A
-// guest's own lock looks the same.
+// IsOverload reports whether a heavy task failed because PVE was overloaded. A timeout on the
+// guest's own lock is indistinguishable from that.
 func IsOverload(err error) bool { return IsLockTimeout(err) || IsNoWorker(err) }
 
-// IsNoQuorum reports whether the node that was to act is not in touch with most
-// of the cluster, so that it changes nothing.
+// IsNoQuorum reports whether the node has no quorum, and so cannot make changes.
 func IsNoQuorum(err error) bool {
 	var e *NoQuorumError
 	return errors.As(err, &e) || says(reasons(err), textNoQuorum)
 }
 
-// IsAgentUnavailable reports whether the guest's agent gave no answer: it is not
-// configured, not running, or the guest is off.
+// IsAgentUnavailable reports whether the guest agent did not respond because it is not configured,
+// it is not running, or the guest is stopped.
 func IsAgentUnavailable(err error) bool { return says(reasons(err), textAgent) }
 
-// IsAgentRefusal reports whether the guest's agent answered that it does not do
-// what it was asked for.
+// IsAgentRefusal reports whether the guest agent responded with an error.
 func IsAgentRefusal(err error) bool { return says(reasons(err), textAgentRefused) }
 
-// IsNoAgentFile reports whether the guest has no file of the name that its agent
-// was to read.
+// IsNoAgentFile reports whether the file that the agent was asked to read does not exist.
 func IsNoAgentFile(err error) bool { return says(reasons(err), textNoAgentFile) }
 
-// IsNoStorage reports whether a storage does not exist, or not on that node, or
-// is disabled.
+// IsNoStorage reports whether a storage does not exist, is unavailable on the node, or is disabled.
 func IsNoStorage(err error) bool { return says(texts(err), textNoStorage) }
 
-// IsContentRefused reports whether a storage may not hold that kind of content.
+// IsContentRefused reports whether a storage does not accept the content type.
 func IsContentRefused(err error) bool { return says(texts(err), textContentRefused) }
 
 // IsNoBridge reports whether a bridge or VNet does not exist.
@@ -258,20 +249,19 @@ func IsNoBridge(err error) bool { return says(texts(err), textNoBridge) }
 // IsNoSpace reports whether a storage is full.
 func IsNoSpace(err error) bool { return says(texts(err), textNoSpace) }
 
-// IsFileTaken reports whether a download was not made since there is another file of its
-// name.
+// IsFileTaken reports whether a download failed because a different file has its name.
 func IsFileTaken(err error) bool { return says(reasons(err), textFileTaken) }
 
-// IsFolderGone reports whether an upload or a download found no folder to write to. PVE
-// removes a storage's folder with its last file, and makes it again with the next call,
-// unless the storage has create-subdirs off.
+// IsFolderGone reports whether the target directory of an upload or download was missing. PVE
+// removes a storage's directory along with its last file, and recreates it on the next call unless
+// create-subdirs is off.
 func IsFolderGone(err error) bool { return says(reasons(err), textFolderGone) }
 
-// IsWrongChecksum reports whether a file that was loaded is not the one that was wanted.
+// IsWrongChecksum reports whether a transferred file does not match its expected checksum.
 func IsWrongChecksum(err error) bool { return says(reasons(err), textChecksum) }
 
-// PermissionOf names the path and the privileges that a refusal asked for. Of
-// several privileges one suffices.
+// PermissionOf returns the path and privileges named in a permission error. Any one of the
+// privileges is sufficient.
 func PermissionOf(err error) (path string, privs []string, ok bool) {
 	for _, text := range reasons(err) {
 		if found := textPermission.FindStringSubmatch(text); found != nil {
@@ -281,8 +271,8 @@ func PermissionOf(err error) (path string, privs []string, ok bool) {
 	return "", nil, false
 }
 
-// RefusedTag names the tag that a refusal was for: one that the cluster has
-// registered, or that it does not let its users give.
+// RefusedTag returns the tag that a permission error is about: a registered tag, or one that the
+// cluster does not allow users to set.
 func RefusedTag(err error) (string, bool) {
 	for _, text := range reasons(err) {
 		if found := textPermission.FindStringSubmatch(text); found != nil && found[3] != "" {
@@ -292,8 +282,7 @@ func RefusedTag(err error) (string, bool) {
 	return "", false
 }
 
-// UnknownParams names the parameters that this version of PVE does not know,
-// sorted.
+// UnknownParams returns the sorted names of the parameters that this PVE version does not know.
 func UnknownParams(err error) []string {
 	e, ok := Answer(err)
 	if !ok {
@@ -309,10 +298,9 @@ func UnknownParams(err error) []string {
 	return names
 }
 
-// IsOfAnother reports whether a call failed over a guest that it did not name, so
-// that the error says nothing of what was asked. PVE lists the guests of a node, or
-// the volumes of a storage, one by one, and fails when one of them is destroyed
-// meanwhile, whoever's it is.
+// IsOfAnother reports whether a call failed because of a guest that it did not name, so that the
+// error says nothing about the requested object. PVE lists a node's guests or a storage's volumes
+// one by one, and fails if any of them is destroyed in the meantime.
 func IsOfAnother(err error) bool {
 	var task *TaskError
 	if errors.As(err, &task) {
@@ -330,7 +318,7 @@ func IsOfAnother(err error) bool {
 	return e.Method == http.MethodGet && strings.HasSuffix(e.Path, "/content") && says(texts, textNoVolume)
 }
 
-// missingGuest is the id of the guest whose configuration an answer misses.
+// missingGuest returns the VMID of the guest whose configuration is reported missing.
 func missingGuest(texts []string) (vmid string, named bool) {
 	for _, text := range texts {
 		if found := textNoConfig.FindStringSubmatch(text); found != nil {
@@ -340,7 +328,7 @@ func missingGuest(texts []string) (vmid string, named bool) {
 	return "", false
 }
 
-// names reports whether a guest's id stands in the call's path.
+// names reports whether a VMID appears in the call's path.
 func (e *Error) names(vmid string) bool {
 	return slices.Contains(strings.Split(e.Path, "/"), vmid)
 }

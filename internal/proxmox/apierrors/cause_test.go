@@ -13,7 +13,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// recorded is an answer of a real node to a call that had to fail, with what it means.
+// recorded is a real node's response to a call that was meant to fail, with its expected
+// classification.
 type recorded struct {
 	Asked      string            `json:"asked"`
 	Call       string            `json:"call"`
@@ -51,7 +52,7 @@ func recordings(t *testing.T) []recorded {
 	return all
 }
 
-// TestRecordedRefusals holds what a real node said against what is made of it.
+// TestRecordedRefusals checks the classification of errors recorded from real nodes.
 func TestRecordedRefusals(t *testing.T) {
 	t.Parallel()
 	for _, one := range recordings(t) {
@@ -68,8 +69,8 @@ func TestRecordedRefusals(t *testing.T) {
 	}
 }
 
-// unrecorded are the texts that nobody has had a real node say for the recordings: they
-// are from its sources, or from nodes of others.
+// unrecorded lists the texts that have no recording from a real node. They come from PVE's source,
+// or from other people's nodes.
 var unrecorded = []string{
 	`\bFile exists\b`,
 	`got (no|strange) worker upid`,
@@ -87,7 +88,7 @@ var unrecorded = []string{
 	`(?i)out of space`,
 }
 
-// TestTextsAreRecorded wants a recording for each text that this package looks for.
+// TestTextsAreRecorded requires a recording for each text that this package matches.
 func TestTextsAreRecorded(t *testing.T) {
 	t.Parallel()
 	var said []string
@@ -115,7 +116,7 @@ func TestTextsAreRecorded(t *testing.T) {
 	}
 }
 
-// alternatives splits a pattern at its outermost bars; flags at its start hold for all.
+// alternatives splits a pattern at its top-level bars. Leading flags apply to every alternative.
 func alternatives(pattern string) []string {
 	flags := ""
 	if strings.HasPrefix(pattern, "(?i)") {
@@ -139,7 +140,7 @@ func alternatives(pattern string) []string {
 	return parts
 }
 
-// TestWhatIsNotFound names it in PVE's words, unless it is a guest.
+// TestWhatIsNotFound checks that the missing object is named in PVE's words, unless it is a guest.
 func TestWhatIsNotFound(t *testing.T) {
 	t.Parallel()
 	named := map[string]string{}

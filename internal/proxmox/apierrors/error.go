@@ -11,17 +11,16 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// Error is an answer of PVE other than success.
+// Error is an error response from PVE.
 type Error struct {
-	// Status is the HTTP status, Reason the text beside it. PVE answers 500 to
-	// nearly everything that is not a matter of parameters or privileges.
+	// Status is the HTTP status, and Reason its reason phrase. PVE responds with 500 to nearly all
+	// errors other than those about parameters or privileges.
 	Status int
 	Reason string
-	// Message is PVE's own text, without its trailing newline. PVE sends it in
-	// the reason and in the body; a 401 has no body.
+	// Message is PVE's own text, without its trailing newline. PVE sends it in the reason phrase
+	// and in the body. A 401 has no body.
 	Message string
-	// Params are the errors by parameter, of a call whose parameters PVE did
-	// not accept.
+	// Params contains the validation errors by parameter.
 	Params map[string]string
 	Method string
 	Path   string
@@ -35,7 +34,7 @@ func (e *Error) Error() string {
 	return text
 }
 
-// explanation is PVE's text, or what a 401, which has only its reason, means.
+// explanation returns PVE's message, or explains a 401, which has only a reason phrase.
 func (e *Error) explanation() string {
 	if e.Status != http.StatusUnauthorized {
 		return e.Message
@@ -46,17 +45,15 @@ func (e *Error) explanation() string {
 	case textCSRF.MatchString(e.Reason):
 		return "401 " + e.Reason
 	default:
-		return "401 " + e.Reason + " PVE does not accept the API token: its id or its secret is wrong, " +
-			"or the token or its user is disabled, expired or gone"
+		return "401 " + e.Reason + " PVE does not accept the API token: its ID or secret is wrong, or the token or its user is disabled, expired or deleted"
 	}
 }
 
-// TaskError is a task that ended with an error.
+// TaskError reports that a task failed.
 type TaskError struct {
 	UPID       codec.UPID
 	ExitStatus string
-	// LogTail are the last lines of the task's log, oldest first; it may be
-	// empty.
+	// LogTail contains the last lines of the task's log, oldest first. It may be empty.
 	LogTail []string
 }
 
@@ -64,8 +61,8 @@ func (e *TaskError) Error() string {
 	return fmt.Sprintf("task %s of %s on node %s failed: %s", e.UPID.Type, e.UPID.ID, e.UPID.Node, e.ExitStatus)
 }
 
-// LostAnswerError is a mutation whose answer was lost: PVE may or may not have
-// begun it. Look at the task list and at the object before anything else.
+// LostAnswerError reports that the response to a mutation was lost, so PVE may or may not have
+// started it. Check the task list and the object before doing anything else.
 type LostAnswerError struct {
 	Method, Path string
 	Err          error
@@ -77,16 +74,15 @@ func (e *LostAnswerError) Error() string {
 
 func (e *LostAnswerError) Unwrap() error { return e.Err }
 
-// LateError is a mutation that was not sent: since its guest was read so much time
-// has passed that it may be another one by now. The gate is to be asked anew.
+// LateError reports that a mutation was not sent because its guest was read so long ago that it may
+// have been replaced. Get a new permission from the gate.
 type LateError struct{ Method, Path string }
 
 func (e *LateError) Error() string {
-	return fmt.Sprintf("%s %s was not sent: the guest was read too long ago", e.Method, e.Path)
+	return fmt.Sprintf("%s %s was not sent: the guest's ownership check expired before the request could be sent", e.Method, e.Path)
 }
 
-// InterruptedError says that waiting for a task ended before the task did: it
-// may still be running.
+// InterruptedError reports that the wait for a task ended early. The task may still be running.
 type InterruptedError struct {
 	UPID codec.UPID
 	// Err is the context's error.
@@ -94,18 +90,18 @@ type InterruptedError struct {
 }
 
 func (e *InterruptedError) Error() string {
-	return fmt.Sprintf("stopped waiting for task %s, which may still run: %v", e.UPID, e.Err)
+	return fmt.Sprintf("stopped waiting for task %s, which may still be running: %v", e.UPID, e.Err)
 }
 
 func (e *InterruptedError) Unwrap() error { return e.Err }
 
-// ConnectionError is a request without an answer: nobody could be reached, or
-// the answer to a read was cut off.
+// ConnectionError reports that a request got no response: the endpoint was unreachable, or the
+// response to a read was cut off.
 type ConnectionError struct {
 	Method, Path string
-	// Endpoint is the host and port that was asked.
+	// Endpoint is the host and port that the request was for.
 	Endpoint string
-	// Sent tells whether a connection was had. If not, nothing has begun.
+	// Sent is set if a connection was established. Otherwise nothing has started.
 	Sent bool
 	Err  error
 }
@@ -120,73 +116,72 @@ func (e *ConnectionError) Error() string {
 
 func (e *ConnectionError) Unwrap() error { return e.Err }
 
-// TLSError is a connection that was not made because the server could not prove
-// who it is. It is never a reason to try another endpoint.
+// TLSError reports that a connection failed because the server's identity could not be verified. It
+// never triggers a failover.
 type TLSError struct {
 	Endpoint string
-	// Cause is what is wrong with the certificate in a few words, Problem with all
-	// that is known; Remedy says what to do.
+	// Cause summarizes what is wrong with the certificate, Problem has the details, and Remedy says
+	// what to do.
 	Cause, Problem, Remedy string
 	Err                    error
 }
 
 func (e *TLSError) Error() string {
-	return fmt.Sprintf("TLS connection to %s refused: %s; %s", e.Endpoint, e.Problem, e.Remedy)
+	return fmt.Sprintf("TLS connection to %s failed: %s; %s", e.Endpoint, e.Problem, e.Remedy)
 }
 
 func (e *TLSError) Unwrap() error { return e.Err }
 
-// ClusterMismatchError is an endpoint that belongs to another cluster than the
-// one that was expected.
+// ClusterMismatchError reports that an endpoint belongs to a different cluster than expected.
 type ClusterMismatchError struct{ Endpoint, Want, Got string }
 
 func (e *ClusterMismatchError) Error() string {
 	return fmt.Sprintf("endpoint %s belongs to cluster %q, not to %q", e.Endpoint, e.Got, e.Want)
 }
 
-// Answer finds PVE's answer in an error.
+// Answer returns PVE's error response in err's chain, if there is one.
 func Answer(err error) (*Error, bool) {
 	var e *Error
 	ok := errors.As(err, &e)
 	return e, ok
 }
 
-// HasStatus reports whether PVE answered with an HTTP status.
+// HasStatus reports whether PVE responded with the given HTTP status.
 func HasStatus(err error, status int) bool {
 	e, ok := Answer(err)
 	return ok && e.Status == status
 }
 
-// NoQuorumError says that a node is not in touch with most of its cluster: what it
-// knows may be out of date, and nothing can be changed through it.
+// NoQuorumError reports that a node has lost contact with the majority of its cluster. Its data may
+// be stale, and nothing can be changed through it.
 type NoQuorumError struct {
-	// Endpoint is the host that answered.
+	// Endpoint is the host that responded.
 	Endpoint string
-	// Online are the nodes that its node is in touch with, itself among them, of All.
+	// Online is the number of nodes that it can reach, including itself, out of All.
 	Online, All int
-	// Counted is set where the token may not ask for the quorum itself.
+	// Counted is set if the nodes were counted because the token cannot read the quorum status.
 	Counted bool
-	// NoCorosync is set where the node does not know whom it is in touch with.
+	// NoCorosync is set if the node does not know which nodes it can reach.
 	NoCorosync bool
 }
 
 func (e *NoQuorumError) Error() string {
 	if e.NoCorosync {
-		return fmt.Sprintf("the node at %s has no quorum: it belongs to a cluster, and corosync does not seem to run on it", e.Endpoint)
+		return fmt.Sprintf("the node at %s has no quorum: it belongs to a cluster, but corosync does not appear to be running on it", e.Endpoint)
 	}
-	text := fmt.Sprintf("the node at %s has no quorum: it is in touch with %d of %d nodes, itself among them", e.Endpoint, e.Online, e.All)
+	text := fmt.Sprintf("the node at %s has no quorum: it can reach %d of %d nodes, including itself", e.Endpoint, e.Online, e.All)
 	if e.Counted {
-		text += " (whether these are enough all the same, only a token with Sys.Audit on / can tell)"
+		text += " (based on the node count; reading the actual quorum status requires Sys.Audit on /)"
 	}
 	return text
 }
 
-// SignInError says that a user could not sign in with a password.
+// SignInError reports that a password login failed.
 type SignInError struct {
 	User string
-	// SecondFactor is set when PVE wants one, which nobody is there to give.
+	// SecondFactor is set if PVE requires a second factor, which the provider cannot supply.
 	SecondFactor bool
-	// Err is PVE's answer, or what kept it from coming; nil for a second factor.
+	// Err is PVE's error response or the connection error. It is nil if SecondFactor is set.
 	Err error
 }
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// predicates are all questions that can be asked of an error.
+// predicates contains all the functions that classify an error.
 var predicates = map[string]func(error) bool{
 	"NotFound": IsNotFound, "Locked": IsLocked, "LockTimeout": IsLockTimeout, "Permission": IsPermission,
 	"Exists": IsExists, "Running": IsRunning, "StillRunning": IsStillRunning, "Unavailable": IsUnavailable, "Unauthorized": IsUnauthorized,
@@ -20,7 +20,7 @@ var predicates = map[string]func(error) bool{
 	"FileTaken": IsFileTaken, "FolderGone": IsFolderGone, "WrongChecksum": IsWrongChecksum,
 }
 
-// TestPredicates holds answers as recorded of PVE against what they mean.
+// TestPredicates checks the classification of responses recorded from PVE.
 func TestPredicates(t *testing.T) {
 	t.Parallel()
 	param := func(name, text string) error {

@@ -6,9 +6,9 @@ import (
 	"net/http"
 )
 
-// CanResendChange reports whether a change certainly did not start, for no fault of its own:
-// no node was reached, a lock timed out, or the request waited too long to be sent. It may be
-// sent again once ownership is checked again. A task that ran has started.
+// CanResendChange reports whether a change certainly did not start, for reasons unrelated to its
+// content: no node was reached, a lock timed out, or the request waited too long to be sent. It may
+// be resent after ownership is checked again. A task that ran counts as started.
 func CanResendChange(err error) bool {
 	var late *LateError
 	if errors.As(err, &late) {
@@ -42,8 +42,8 @@ func CanRetryChange(err error) bool {
 	return IsLocked(err) || IsLockTimeout(err) || CanResendChange(err) || IsNoWorker(err) || IsLostAnswer(err)
 }
 
-// CanKeepPolling reports whether a wait may go on after a failed poll: the error says nothing
-// about the task, and ends when the node is back.
+// CanKeepPolling reports whether a wait may continue after a failed poll: the error says nothing
+// about the task, and clears when the node is back.
 func CanKeepPolling(err error) bool {
 	if CanRetryRead(err) || IsNoQuorum(err) {
 		return true
@@ -52,6 +52,6 @@ func CanKeepPolling(err error) bool {
 	return errors.As(err, &e) && e.Status >= http.StatusInternalServerError && !IsNotImplemented(err)
 }
 
-// CanRetryGuardedChange is [CanRetryChange] for a change that carries a digest: it is also
-// tried again where somebody else wrote first.
+// CanRetryGuardedChange is [CanRetryChange] for a change with a digest, which is also retried if
+// someone else wrote first.
 func CanRetryGuardedChange(err error) bool { return CanRetryChange(err) || IsDigestMismatch(err) }

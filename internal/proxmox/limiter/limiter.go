@@ -11,37 +11,37 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
-// Limiter bounds the heavy tasks that run at once on each node and on each storage.
+// Limiter limits the heavy tasks that run at once on each node and on each storage.
 //
-// A configured number holds. Without one any number may run, until a task fails because
-// PVE had too much to do: then half of those that ran, and one more whenever some have
-// succeeded.
+// A configured limit is fixed. Without one, tasks are unlimited until one fails because PVE is
+// overloaded. The limit then becomes half the number that were running, and rises by one after
+// every few successes.
 type Limiter struct {
 	perNode, perStorage int
 
 	mu       sync.Mutex
 	nodes    map[string]*place
 	storages map[string]*place
-	// begun counts the tasks: each has a number.
+	// begun counts the started tasks, which gives each a sequence number.
 	begun int
-	// ended is closed, and made anew, when a task ends.
+	// ended is closed and replaced whenever a task ends.
 	ended chan struct{}
 }
 
 // place is a node or a storage.
 type place struct {
-	// most is how many tasks may run here, 0 for any number.
+	// most is the maximum number of tasks here, or 0 for no limit.
 	most    int
 	fixed   bool
 	running int
-	// successes are those since most last changed.
+	// successes counts the successes since the limit last changed.
 	successes int
-	// halvedAt is the number of the last task that had begun when most was halved.
+	// halvedAt is the number of the last task that had started when the limit was halved.
 	halvedAt int
 }
 
-// successesToRise is how many tasks have to succeed before one more may run. Where PVE
-// bears no more, one in so many fails, and is tried again.
+// successesToRise is the number of successes that raise the limit by one. When PVE is at capacity,
+// about one task in this many fails and is retried.
 const successesToRise = 10
 
 // New returns a limiter with no task running.
@@ -52,15 +52,15 @@ func New(l Limits) *Limiter {
 	}
 }
 
-// Site is where a heavy task works. What has no name is not limited.
+// Site is the node and storages that a heavy task uses. Empty names are not limited.
 type Site struct {
 	Node     string
 	Storages []string
 }
 
-// Run does a heavy task as soon as there is room for it. That is one attempt, from the
-// gate's read to the task's end: no permission becomes stale in the queue, and whoever
-// tries again lets others go first.
+// Run runs a heavy task as soon as the limits allow. The task should be one attempt, from the
+// gate's read to the end of PVE's task, so that no permission expires in the queue and a retry goes
+// behind other callers.
 func (l *Limiter) Run(ctx context.Context, at Site, task func(context.Context) error) error {
 	places := l.placesOf(at)
 	number, err := l.enter(ctx, places)
@@ -94,8 +94,8 @@ func (l *Limiter) placesOf(at Site) []*place {
 	return places
 }
 
-// enter waits until there is room in all places, and takes it in all of them at once:
-// nobody keeps one from others while waiting for another.
+// enter waits until all places have capacity, and takes it in all of them at once, so that no
+// caller holds one while waiting for another.
 func (l *Limiter) enter(ctx context.Context, places []*place) (number int, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -137,9 +137,9 @@ func (l *Limiter) leave(places []*place, number int, err error) {
 
 func (p *place) isFull() bool { return p.most != 0 && p.running >= p.most }
 
-// halve lets half as many run as do now. Tasks that were too many together fail
-// together, so that none that has begun by now halves it again. One that ran alone was
-// not too many.
+// halve sets the limit to half the number of running tasks. Tasks that overload PVE together fail
+// together, so those that have already started cannot halve it again. A task that ran alone does
+// not lower the limit.
 func (p *place) halve(begun int) {
 	if p.running > 1 {
 		p.most, p.successes, p.halvedAt = (p.running+1)/2, 0, begun
@@ -153,13 +153,13 @@ func (p *place) rise() {
 	}
 }
 
-// Limits bounds concurrency.
+// Limits contains the concurrency limits.
 type Limits struct {
-	// Requests is the number of HTTP requests in flight (16 if it is zero).
+	// Requests is the maximum number of HTTP requests in flight. It defaults to 16.
 	Requests int
-	// TasksPerNode is the number of heavy tasks that run on one node. If it is zero,
-	// there are as many as are asked for, and fewer once PVE shows that it cannot.
+	// TasksPerNode is the maximum number of heavy tasks on one node. If it is zero, tasks are
+	// unlimited until PVE shows signs of overload.
 	TasksPerNode int
-	// TasksPerStorage is the same for those that use one storage.
+	// TasksPerStorage is the same for tasks that use one storage.
 	TasksPerStorage int
 }

@@ -17,8 +17,8 @@ var (
 	nfs            = Site{Node: "pve1", Storages: []string{"nfs"}}
 )
 
-// crowd asks for twenty tasks at the same time, and tells how many of them run before
-// any has ended. These end with err; the others do not wait for their turn.
+// crowd submits twenty tasks at once and returns how many start before any ends. Those end with
+// err, and the rest are canceled while queued.
 func crowd(t *testing.T, l *Limiter, at Site, err error) (atOnce int) {
 	t.Helper()
 	began, end := make(chan struct{}, 20), make(chan struct{})
@@ -40,7 +40,7 @@ func crowd(t *testing.T, l *Limiter, at Site, err error) (atOnce int) {
 	return len(began)
 }
 
-// succeed does tasks one after the other.
+// succeed runs successful tasks one after the other.
 func succeed(t *testing.T, l *Limiter, at Site, times int) {
 	t.Helper()
 	for range times {
@@ -76,8 +76,8 @@ func TestLimiterHalvesAndRecovers(t *testing.T) {
 	}
 }
 
-// TestLimiterLearnsOfEachPlace: what is learnt of one storage holds there, and what one
-// task alone could not have says nothing of how many may run.
+// TestLimiterLearnsOfEachPlace checks that each storage has its own limit, and that the failure of
+// a task that ran alone does not lower it.
 func TestLimiterLearnsOfEachPlace(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -111,7 +111,7 @@ func TestLimiterKeepsToWhatIsConfigured(t *testing.T) {
 			if got := crowd(t, l, Site{Node: "pve1"}, err); got != 6 {
 				t.Errorf("%d tasks at once on a node, want 6", got)
 			}
-			// A storage that is named twice counts once.
+			// A storage that is listed twice counts once.
 			if got := crowd(t, l, Site{Node: "pve1", Storages: []string{"b", "a", "b"}}, err); got != 4 {
 				t.Errorf("%d tasks at once on a storage, want 4", got)
 			}
@@ -119,8 +119,8 @@ func TestLimiterKeepsToWhatIsConfigured(t *testing.T) {
 	})
 }
 
-// TestLimiterKeepsNoPlaceInTheQueue: who waits for a storage, or has given up, takes
-// nothing from those who need the node alone.
+// TestLimiterKeepsNoPlaceInTheQueue checks that a task that is waiting for a storage, or was
+// canceled, does not use the node's capacity.
 func TestLimiterKeepsNoPlaceInTheQueue(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -1,9 +1,8 @@
-// Package wire sends requests to the endpoints of one PVE cluster: it signs in, checks
-// certificates, repeats what may be repeated, goes to another endpoint where one does not
-// answer, and writes the log.
+// Package wire sends requests to the endpoints of one PVE cluster. It logs in, verifies
+// certificates, retries where that is safe, fails over to other endpoints, and logs requests.
 //
-// It knows HTTP, and not what a call does. Only the package above may import it: who could
-// make calls without that would get around the ownership gate.
+// It deals only with HTTP, not with the meaning of calls. Only the API client may import it,
+// because direct calls would bypass the ownership gate.
 package wire
 
 import (
@@ -22,7 +21,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// apiPrefix is where PVE's API lives below the host.
+// apiPrefix is the base path of PVE's API.
 const apiPrefix = "/api2/json"
 
 const formType = "application/x-www-form-urlencoded"
@@ -31,18 +30,18 @@ const formType = "application/x-www-form-urlencoded"
 type Client struct {
 	options Connection
 	silent  *silences
-	// http repeats what may be made again. endpoints makes a request a single time, at
-	// an endpoint that it chooses by how their nodes stand.
+	// http sends a request with retries. endpoints sends it once, to an endpoint chosen by its
+	// node's cluster membership.
 	http        http.RoundTripper
 	endpoints   *failingOver
 	memberships *memberships
-	// host stands in a request's URL until an endpoint is chosen.
+	// host is the placeholder in a request's URL until an endpoint is chosen.
 	host string
 }
 
-// New builds a client that has at most so many requests in flight, and asks probe how
-// the node behind an endpoint stands to its cluster. It makes no request. What is wrong
-// with the connection is added to p, and then the client is good for nothing.
+// New builds a client that has at most the given number of requests in flight, and uses probe to
+// check the cluster membership of an endpoint's node. It sends no request. Problems with the
+// options are added to p, in which case the client must not be used.
 func New(o Connection, requests int, probe MembershipProbe, p *Problems) *Client {
 	o.setDefaults()
 	hosts := o.endpoints(p)
@@ -55,8 +54,8 @@ func New(o Connection, requests int, probe MembershipProbe, p *Problems) *Client
 		return c
 	}
 
-	// What a request passes, the innermost first: the log, the bound of requests in
-	// flight, credentials, errors, the choice of the endpoint, repetition.
+	// The layers of a request, innermost first: logging, the limit on requests in flight,
+	// credentials, error conversion, failover, retries.
 	innermost := newTransports(config, requests)
 	innermost.proxy = proxy
 	var chain http.RoundTripper = innermost
@@ -75,10 +74,10 @@ func New(o Connection, requests int, probe MembershipProbe, p *Problems) *Client
 	return c
 }
 
-// Clock is the clock of the connection.
+// Clock returns the connection's clock.
 func (c *Client) Clock() Clock { return c.options.Clock }
 
-// Host is the host and port of the first endpoint.
+// Host returns the host and port of the first endpoint.
 func (c *Client) Host() string { return c.host }
 
 // Get reads path into out.
@@ -86,9 +85,8 @@ func (c *Client) Get(ctx context.Context, path Route, query url.Values, out any)
 	return c.Call(ctx, http.MethodGet, path, query, out)
 }
 
-// Call makes a request and decodes the answer's data into out, unless that is
-// nil. A mutation with an answer that cannot be read has begun: that answer is
-// as good as lost.
+// Call sends a request and decodes the response's data into out, unless out is nil. If a mutation's
+// response cannot be decoded, the mutation has started, so the response is treated as lost.
 func (c *Client) Call(ctx context.Context, method string, path Route, params url.Values, out any) error {
 	req, err := c.request(ctx, c.host, method, path, params)
 	if err != nil {
@@ -97,17 +95,17 @@ func (c *Client) Call(ctx context.Context, method string, path Route, params url
 	return read(c.http, req, out)
 }
 
-// StartTask makes a request that PVE answers with the id of a task.
+// StartTask sends a request to which PVE responds with a task ID.
 func (c *Client) StartTask(ctx context.Context, method string, path Route, params url.Values) (codec.UPID, error) {
 	var upid codec.UPID
 	err := c.Call(ctx, method, path, params, &upid)
 	if err == nil && upid.IsZero() {
-		err = unreadable(method, path.String(), errors.New("it names no task"))
+		err = unreadable(method, path.String(), errors.New("the response contains no task ID"))
 	}
 	return upid, err
 }
 
-// GetOnce is Get without repetition.
+// GetOnce is Get without retries.
 func (c *Client) GetOnce(ctx context.Context, path Route, out any) error {
 	req, err := c.request(ctx, c.host, http.MethodGet, path, nil)
 	if err != nil {
@@ -116,21 +114,20 @@ func (c *Client) GetOnce(ctx context.Context, path Route, out any) error {
 	return read(c.endpoints, req, out)
 }
 
-// GetPage reads a part of a list into out, and returns how long the list is. PVE 8
-// answers an object where there is no list: then nothing is read.
+// GetPage reads one page of a list into out and returns the list's total length. PVE 8 returns an
+// object if there is no list, in which case out is left unchanged.
 func (c *Client) GetPage(ctx context.Context, path Route, query url.Values, out any) (total int, err error) {
 	notes, err := c.getNoted(ctx, path, query, out)
 	return int(notes.Total), err
 }
 
-// GetChanges reads a list into out, and returns the changes of it that wait to be applied,
-// as diff writes them.
+// GetChanges reads a list into out and returns the diff of its pending changes.
 func (c *Client) GetChanges(ctx context.Context, path Route, out any) (changes string, err error) {
 	notes, err := c.getNoted(ctx, path, nil, out)
 	return notes.Changes, err
 }
 
-// notes are what PVE says beside the data of an answer.
+// notes are the fields that PVE returns next to a response's data.
 type notes struct {
 	Total   codec.Int `json:"total"`
 	Changes string    `json:"changes"`
@@ -159,7 +156,7 @@ func (c *Client) getNoted(ctx context.Context, path Route, query url.Values, out
 	return answer.notes, nil
 }
 
-// Body is what an upload sends. It is opened anew for each attempt.
+// Body is the content of an upload. It is reopened for each attempt.
 type Body struct {
 	// Type is the media type, Size the length in bytes.
 	Type string
@@ -167,14 +164,14 @@ type Body struct {
 	Open func() io.Reader
 }
 
-// Upload posts a body, and decodes the answer's data into out.
+// Upload posts a body and decodes the response's data into out.
 func (c *Client) Upload(ctx context.Context, path Route, body Body, out any) error {
 	req, err := c.request(ctx, c.host, http.MethodPost, path, nil)
 	if err != nil {
 		return err
 	}
 	req.Header.Set("Content-Type", body.Type)
-	// PVE refuses chunked bodies with 501; 8.4 drops the connection.
+	// PVE rejects chunked bodies with 501; 8.4 drops the connection.
 	req.ContentLength = body.Size
 	req.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(body.Open()), nil }
 	if req.Body, err = req.GetBody(); err != nil {
@@ -183,7 +180,7 @@ func (c *Client) Upload(ctx context.Context, path Route, body Body, out any) err
 	return read(c.http, req, out)
 }
 
-// read sends a request, and decodes the answer's data into out, unless that is nil.
+// read sends a request and decodes the response's data into out, unless out is nil.
 func read(chain http.RoundTripper, req *http.Request, out any) error {
 	content, err := send(chain, req)
 	if err != nil {
@@ -198,8 +195,8 @@ func read(chain http.RoundTripper, req *http.Request, out any) error {
 	return nil
 }
 
-// readData decodes what an answer has under "data", without keeping it as text
-// in between: that is most of what a refresh of many guests has to do.
+// readData decodes a response's "data" field without an intermediate copy, because decoding is most
+// of the work in a refresh of many guests.
 func readData(content []byte, out any) error {
 	answer, found := json.NewDecoder(bytes.NewReader(content)), false
 	if start, err := answer.Token(); err != nil || start != json.Delim('{') {
@@ -227,17 +224,17 @@ func readData(content []byte, out any) error {
 	return nil
 }
 
-var errNoData = errors.New("it is no object with data")
+var errNoData = errors.New("the body is not a JSON object with a \"data\" field")
 
 func unreadable(method, path string, err error) error {
 	if method != http.MethodGet {
 		return &apierrors.LostAnswerError{Method: method, Path: path, Err: err}
 	}
-	return fmt.Errorf("%s %s: the answer is not one of PVE's API: %w", method, path, err)
+	return fmt.Errorf("%s %s: not a valid PVE API response: %w", method, path, err)
 }
 
-// send sends a request down a chain of round trippers, the transports at its end, which
-// have read the answer whole.
+// send sends a request through a chain of round trippers and returns the body, which the transports
+// at the end of the chain have already read in full.
 func send(chain http.RoundTripper, req *http.Request) ([]byte, error) {
 	resp, err := chain.RoundTrip(req)
 	if err != nil {
@@ -251,8 +248,8 @@ func send(chain http.RoundTripper, req *http.Request) ([]byte, error) {
 	return content, nil
 }
 
-// request builds a request. PVE reads the parameters of GET and DELETE from the
-// query, of POST and PUT from a form.
+// request builds a request. PVE takes the parameters of GET and DELETE from the query, and those of
+// POST and PUT from a form.
 func (c *Client) request(ctx context.Context, host, method string, path Route, params url.Values) (*http.Request, error) {
 	if path.err != nil {
 		return nil, path.err

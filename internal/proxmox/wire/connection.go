@@ -12,65 +12,63 @@ import (
 	"time"
 )
 
-// DefaultPort is where PVE's API listens (pveproxy).
+// DefaultPort is the port of PVE's API (pveproxy).
 const DefaultPort = "8006"
 
-// Connection says how to reach a cluster, and as whom.
+// Connection contains the endpoints and credentials of a cluster.
 type Connection struct {
-	// Endpoint is the node to talk to, "https://host" or "https://host:port".
-	// Plain HTTP is refused, port 8006 is filled in. It may end in /api2/json, and have
-	// the path of a reverse proxy before that: then the port defaults to 443.
+	// Endpoint is the node to connect to, as "https://host" or "https://host:port". Plain HTTP is
+	// rejected, and the port defaults to 8006. It may end in /api2/json, and may have a reverse
+	// proxy's path before that, in which case the port defaults to 443.
 	Endpoint string
-	// FallbackEndpoints are further nodes of the same cluster, tried in order
-	// while the ones before them cannot be reached.
+	// FallbackEndpoints are other nodes of the same cluster, tried in order if the earlier ones are
+	// unreachable.
 	FallbackEndpoints []string
 
-	// TokenID is the API token's id, "user@realm!tokenid".
+	// TokenID is the API token's ID, "user@realm!tokenid".
 	TokenID string
 	// TokenSecret is the token's secret, a UUID.
 	TokenSecret string
-	// TokenSecretFile names a file with the secret; it is read by New and
-	// again when a call answers 401, so that a rotated token needs no restart.
+	// TokenSecretFile is a file that contains the secret. It is read by New and again after a 401,
+	// so that rotating the token needs no restart.
 	TokenSecretFile string
 
-	// Username, "user@realm", signs in with a password instead of a token. The
-	// ticket that PVE gives lives in memory and is renewed in time. An account
-	// with a second factor cannot be used.
+	// Username, "user@realm", selects password login instead of a token. The ticket is kept in
+	// memory and renewed before it expires. Accounts with a second factor are not supported.
 	Username string
 	// Password is the user's password.
 	Password string
-	// PasswordFile names a file that holds it; it is read by New and again when
-	// PVE does not accept the ticket.
+	// PasswordFile is a file that contains the password. It is read by New and again when PVE
+	// rejects the ticket.
 	PasswordFile string
 
-	// CAPEM, CAFile, Fingerprint and Insecure decide whom to trust instead of
-	// the system's roots; at most one may be set. Fingerprint is the SHA-256 of
-	// the node's own certificate, in hex with or without colons; those of several
-	// endpoints have commas between them.
+	// CAPEM, CAFile, Fingerprint and Insecure replace the system's trusted roots. At most one may
+	// be set. Fingerprint is the SHA-256 of the node's own certificate, in hex with or without
+	// colons. Separate the fingerprints of several endpoints with commas.
 	CAPEM       []byte
 	CAFile      string
 	Fingerprint string
 	Insecure    bool
 
-	// Headers are added to each request, for a proxy. Their values reach no log.
+	// Headers are added to each request, for a proxy. Their values are never logged.
 	Headers map[string]string
-	// A client certificate and its key are each given as PEM or as a file. The key may be
-	// in with the certificate.
+	// The client certificate and its key are each given as PEM or as a file. The key may be bundled
+	// with the certificate.
 	ClientCertificatePEM, ClientCertificateFile string
 	ClientKeyPEM, ClientKeyFile                 string
 
-	// Cluster is the identity that every endpoint must have (see
-	// [ClusterService.Identity]). Empty means not checked: no call is made.
+	// Cluster is the identity that every endpoint must have (see [ClusterService.Identity]). If it
+	// is empty, the check is skipped.
 	Cluster string
 	// UserAgent is sent with each request.
 	UserAgent string
-	// Log receives one event per request. Secrets never reach it.
+	// Log receives one event per request, without secrets.
 	Log LogFunc
-	// Retry bounds the repetitions of a call.
+	// Retry limits the retries of a call.
 	Retry RetryPolicy
 
-	// Around stands between the client and its endpoints, for tests that lose, delay or
-	// end what passes. It may be nil.
+	// Around wraps the client's transport, for tests that drop, delay or abort requests. It may be
+	// nil.
 	Around func(http.RoundTripper) http.RoundTripper
 
 	Clock Clock
@@ -79,15 +77,15 @@ type Connection struct {
 // LogFunc receives an event with its fields.
 type LogFunc func(ctx context.Context, msg string, fields map[string]any)
 
-// RetryPolicy bounds repetition. A zero field takes its default.
+// RetryPolicy limits retries. Zero fields use their defaults.
 type RetryPolicy struct {
-	// Patience is how long a call is made again that has no deadline of its own, and
-	// how long an endpoint may be silent that has answered before (5 minutes).
+	// Patience is how long a call without a deadline is retried, and how long an endpoint that has
+	// responded before may be unresponsive. It defaults to 5 minutes.
 	Patience time.Duration
-	// Base is the pause before the first repetition (200 ms); it doubles each
-	// time, with jitter.
+	// Base is the delay before the first retry, which doubles each time, with jitter. It defaults
+	// to 200 ms.
 	Base time.Duration
-	// Max is the longest pause (5 s).
+	// Max is the longest delay. It defaults to 5 s.
 	Max time.Duration
 }
 
@@ -95,7 +93,7 @@ type RetryPolicy struct {
 type OptionError struct {
 	// Field is the name of the field of [Connection].
 	Field string
-	// Problem says what is wrong with it; it never contains a secret.
+	// Problem describes what is wrong. It never contains a secret.
 	Problem string
 }
 
@@ -119,18 +117,18 @@ func (o *Connection) setDefaults() {
 	}
 }
 
-// Problems gathers what is wrong with the options.
+// Problems collects problems with the options.
 type Problems struct{ list []error }
 
-// Add notes one, under the name of a field.
+// Add records a problem with a field.
 func (p *Problems) Add(field, problem string) {
 	p.list = append(p.list, &OptionError{Field: field, Problem: problem})
 }
 
-// Err is all of them, joined, or nil.
+// Err returns all problems joined, or nil if there are none.
 func (p *Problems) Err() error { return errors.Join(p.list...) }
 
-// endpoints returns the "host:port" of each endpoint, the first one first.
+// endpoints returns the "host:port" of each endpoint, starting with the primary one.
 func (o *Connection) endpoints(p *Problems) []string {
 	host, _ := parseEndpoint("Endpoint", o.Endpoint, p)
 	hosts := []string{host}
@@ -145,9 +143,9 @@ func (o *Connection) endpoints(p *Problems) []string {
 func (o *Connection) prefixes(p *Problems) map[string]string {
 	prefixes := map[string]string{}
 	for _, endpoint := range append([]string{o.Endpoint}, o.FallbackEndpoints...) {
-		host, prefix := parseEndpoint("", endpoint, new(Problems)) // endpoints reports those.
+		host, prefix := parseEndpoint("", endpoint, new(Problems)) // endpoints reports these problems.
 		if other, twice := prefixes[host]; twice && other != prefix {
-			p.Add("FallbackEndpoints", "has "+host+" with another path than an earlier endpoint; endpoints have to differ in host or port")
+			p.Add("FallbackEndpoints", "has "+host+" with a different path than an earlier endpoint; endpoints must differ in host or port")
 		}
 		prefixes[host] = prefix
 	}
@@ -161,22 +159,22 @@ func parseEndpoint(field, endpoint string, p *Problems) (host, prefix string) {
 	}
 	u, err := url.Parse(strings.TrimSpace(endpoint))
 	if err != nil || u.Scheme != "https" {
-		p.Add(field, "must begin with https://, for instance https://pve1.example.com:8006")
+		p.Add(field, "must start with https://, for example https://pve1.example.com:8006")
 		return "", ""
 	}
 	prefix = strings.TrimRight(strings.TrimSuffix(strings.TrimRight(u.EscapedPath(), "/"), apiPrefix), "/")
 	switch {
 	case u.Hostname() == "":
-		p.Add(field, "names no host")
+		p.Add(field, "has no host")
 	case u.User != nil:
 		p.Add(field, "must not contain credentials")
 	case u.RawQuery != "" || u.Fragment != "":
-		p.Add(field, "must not have a query or a fragment: remove everything from the ? or # on")
+		p.Add(field, "must not have a query or a fragment: remove the ? or # and everything after it")
 	case strings.Contains(prefix+"/", "/api2/"):
 		p.Add(field, "must end after the host and port, the path of a reverse proxy, or "+apiPrefix)
 	}
 	port := cmp.Or(u.Port(), DefaultPort)
-	if prefix != "" { // pveproxy itself has none.
+	if prefix != "" { // pveproxy itself has no path prefix.
 		port = cmp.Or(u.Port(), "443")
 	}
 	return net.JoinHostPort(u.Hostname(), port), prefix

@@ -2,24 +2,24 @@ package wire
 
 import "net/http"
 
-// credentials authorize requests: an API token, or a user's ticket.
+// credentials authorize requests with an API token or a user's ticket.
 type credentials interface {
-	// authorize adds what PVE wants to see, and returns it. next sends a request
-	// that has to be made for it.
+	// authorize adds the credentials to req and returns the value that it used. next sends any
+	// request that is needed to obtain them.
 	authorize(req *http.Request, next http.RoundTripper) (used string, err error)
-	// renew is told what PVE refused, and reports whether there is something else
-	// to try.
+	// renew is called with the value that PVE rejected, and reports whether there are new
+	// credentials to try.
 	renew(req *http.Request, next http.RoundTripper, refused string) (bool, error)
 }
 
-// newCredentials takes a user with a password, or else a token.
+// newCredentials selects password login if it is configured, and token authentication otherwise.
 func newCredentials(c *Client, p *Problems) credentials {
 	o := c.options
 	byPassword := o.Username != "" || o.Password != "" || o.PasswordFile != ""
 	byToken := o.TokenID != "" || o.TokenSecret != "" || o.TokenSecretFile != ""
 	switch {
 	case byPassword && byToken:
-		p.Add("Username", "give an API token or a user with a password, not both")
+		p.Add("Username", "set either an API token or a username and password, not both")
 		return nil
 	case byPassword:
 		return newSignIn(c, p)
@@ -28,9 +28,9 @@ func newCredentials(c *Client, p *Problems) credentials {
 	}
 }
 
-// authorizing adds the credentials. When PVE refuses them and there are others,
-// a secret from a file that has changed or a new ticket, the request is made
-// once more: a refused request has not begun.
+// authorizing adds the credentials. If PVE rejects them and new ones are available, from a changed
+// secret file or a new ticket, it resends the request once. That is safe because a rejected request
+// has not started.
 type authorizing struct {
 	next        http.RoundTripper
 	credentials credentials
@@ -38,7 +38,7 @@ type authorizing struct {
 
 func (t *authorizing) RoundTrip(req *http.Request) (*http.Response, error) {
 	if apiPath(req) == ticketPath.String() {
-		return t.next.RoundTrip(req) // Who signs in brings nothing but a password.
+		return t.next.RoundTrip(req) // A login request carries only the password.
 	}
 	resp, used, err := t.send(req)
 	if err != nil || resp.StatusCode != http.StatusUnauthorized {
@@ -69,8 +69,8 @@ func (t *authorizing) send(req *http.Request) (_ *http.Response, used string, _ 
 	return resp, used, err
 }
 
-// unsentError is why a request was not sent, or, refused, not sent again. It is
-// explained already.
+// unsentError wraps the reason why a request was not sent, or not resent after a 401. The error
+// needs no further conversion.
 type unsentError struct{ error }
 
 func (e *unsentError) Unwrap() error { return e.error }

@@ -15,10 +15,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// explaining turns failures into the package's errors: answers of 400 and more
-// into [*Error], connections that were not had or lost into [*ConnectionError]
-// and [*TLSError], and a mutation of which nobody knows into
-// [*LostAnswerError].
+// explaining converts failures to the types of package apierrors. A status of 400 or higher becomes
+// an [*apierrors.Error], a failed or lost connection an [*apierrors.ConnectionError] or
+// [*apierrors.TLSError], and a mutation with an unknown outcome an [*apierrors.LostAnswerError].
 type explaining struct{ next http.RoundTripper }
 
 func (t *explaining) RoundTrip(req *http.Request) (*http.Response, error) {
@@ -58,13 +57,13 @@ func explain(req *http.Request, err error, sent bool) error {
 		return fmt.Errorf("%s %s: %w", req.Method, path, req.Context().Err())
 	}
 	if errors.Is(err, errTooLarge) {
-		return fmt.Errorf("%s %s: %w", req.Method, path, err) // It would be the next time, too.
+		return fmt.Errorf("%s %s: %w", req.Method, path, err) // A retry would be just as large.
 	}
 	return &apierrors.ConnectionError{Method: req.Method, Path: path, Endpoint: req.URL.Host, Sent: sent, Err: err}
 }
 
-// mayHaveBegun reports whether a proxy gave up on an answer, so that the daemon
-// behind it may be at work all the same.
+// mayHaveBegun reports whether a proxy gave up waiting for a response, so that the daemon behind it
+// may still be processing the request.
 func mayHaveBegun(e *apierrors.Error) bool {
 	return apierrors.IsGateway(e.Status) && e.Status != apierrors.StatusNoConnection
 }
@@ -94,8 +93,8 @@ func readError(req *http.Request, resp *http.Response) *apierrors.Error {
 	return e
 }
 
-// unreached reports whether an error left the request unsent for want of a
-// server, so that another endpoint may be asked.
+// unreached reports whether a request was not sent because the server was unreachable, so that
+// another endpoint may be tried.
 func unreached(err error) bool {
 	var connection *apierrors.ConnectionError
 	return errors.As(err, &connection) && !connection.Sent

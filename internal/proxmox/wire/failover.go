@@ -8,10 +8,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// failingOver sends a request to the endpoint that answered last, and, in their
-// order, to the others when that cannot be reached, or its node has no quorum or cannot
-// connect to the one that is to answer: it may be cut off, and not know yet. A read is
-// also asked of another endpoint when its connection was lost.
+// failingOver sends a request to the endpoint that responded last. It tries the others in order if
+// that one is unreachable, has no quorum, or cannot connect to the target node, since it may be cut
+// off without knowing it yet. A read also fails over if its connection is lost.
 type failingOver struct {
 	next        http.RoundTripper
 	hosts       []string
@@ -43,7 +42,7 @@ func (t *failingOver) RoundTrip(req *http.Request) (*http.Response, error) {
 	return nil, errors.Join(failures...)
 }
 
-// elsewhere reports whether another endpoint may be asked after an error.
+// elsewhere reports whether another endpoint may be tried after an error.
 func elsewhere(req *http.Request, err error) bool {
 	if req.Context().Err() != nil {
 		return false
@@ -54,9 +53,9 @@ func elsewhere(req *http.Request, err error) bool {
 	return unreached(err) || apierrors.IsNoQuorum(err) || apierrors.HasStatus(err, apierrors.StatusNoConnection)
 }
 
-// ask sends a request to an endpoint, unless its node is known to have no quorum, or not
-// to see the one that is to answer: PVE's proxy would try to reach that for half a
-// minute, or find one that knows no better than a node without quorum.
+// ask sends a request to an endpoint, unless its node is known to have no quorum or to have lost
+// contact with the target node. PVE's proxy would try to reach the target for half a minute, or
+// reach one whose data is as stale as that of a node without quorum.
 func (t *failingOver) ask(req *http.Request, host string) (*http.Response, error) {
 	node := nodeOf(apiPath(req))
 	stands, err := t.memberships.of(req.Context(), host, node)
@@ -97,9 +96,9 @@ func (t *failingOver) prefer(index int) {
 	t.current = index
 }
 
-// unchecked is why a request was not sent to an endpoint of which nothing is known. A
-// connection that was had and lost, or a gateway's answer, is that question's: for the
-// request it means that the endpoint was not reached.
+// unchecked returns the error for a request that was not sent because the endpoint's membership
+// check failed. A lost connection or gateway error belongs to that check; for the request itself it
+// means that the endpoint was not reached.
 func unchecked(req *http.Request, host string, err error) error {
 	if !apierrors.CanRetryRead(err) {
 		return err

@@ -10,13 +10,13 @@ import (
 
 const redacted = "(hidden)"
 
-// secretParam tells the parameters whose values are nobody's business. "keyboard"
-// is none of them: its values, such as "is", are parts of PVE's own texts. "data" is what an
-// ACME plugin signs in with.
+// secretParam matches the parameters whose values must be hidden. It must not match "keyboard",
+// whose values, such as "is", occur in PVE's own messages. "data" contains an ACME plugin's
+// credentials.
 var secretParam = regexp.MustCompile(`(?i)pass|secret|ticket|token|otp|keys?$|keyring|csrf|private|credential|content|^data$|user-?data|^eab-`)
 
-// logging tells of each attempt. Parameters that may be secret are hidden, the
-// token never is among the fields, and of an answer only its size is told.
+// logging logs each attempt. It hides parameters that may be secret, and never logs the token or a
+// response's body.
 type logging struct {
 	next  http.RoundTripper
 	log   LogFunc
@@ -48,8 +48,8 @@ func (t *logging) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, err
 }
 
-// paramsOf reads a request's parameters without consuming its body. An upload is
-// not read: it may be large, and is nobody's business.
+// paramsOf reads a request's parameters without consuming its body. It does not read an upload,
+// which may be large and confidential.
 func paramsOf(req *http.Request) url.Values {
 	if req.GetBody == nil || req.Header.Get("Content-Type") != formType {
 		return req.URL.Query()
@@ -81,7 +81,7 @@ func hide(params url.Values) map[string]string {
 	return shown
 }
 
-// scrub removes secret parameters' values from a text of PVE that repeats them.
+// scrub removes the values of secret parameters from a PVE message that echoes them.
 func scrub(text string, params url.Values) string {
 	for name, values := range params {
 		if !secretParam.MatchString(name) {

@@ -27,8 +27,8 @@ func TestSecretParams(t *testing.T) {
 	}
 }
 
-// TestKeyboardLeavesTextsAlone matters since PVE's texts are what errors are told
-// apart by, and "is" is a keyboard's layout.
+// TestKeyboardLeavesTextsAlone checks that the keyboard layout "is" is not scrubbed from PVE's
+// messages, which are used to classify errors.
 func TestKeyboardLeavesTextsAlone(t *testing.T) {
 	t.Parallel()
 	req := httptest.NewRequestWithContext(t.Context(), http.MethodPut, apiPrefix+"/nodes/pve1/qemu/100/config", nil)

@@ -10,17 +10,17 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// membershipLife is how long what a node said of its membership is good for: for calls
-// that prove nothing, where it is in doubt, and for those of one proof.
+// membershipLife is how long a node's membership is cached, both for ordinary calls to a suspect
+// endpoint and for the calls of one proof.
 const membershipLife = 5 * time.Second
 
-// MembershipProbe asks an endpoint how its node stands to its cluster, and whether that is the
-// cluster that was configured.
+// MembershipProbe checks the cluster membership of an endpoint's node, and that it belongs to the
+// configured cluster.
 type MembershipProbe func(ctx context.Context, at Endpoint) (Membership, error)
 
-// Endpoint is one endpoint, which is asked a single time.
+// Endpoint sends requests to one endpoint, without retries or failover.
 type Endpoint struct {
-	// Host is its host and port.
+	// Host is the endpoint's host and port.
 	Host  string
 	c     *Client
 	chain http.RoundTripper
@@ -35,27 +35,27 @@ func (e Endpoint) Get(ctx context.Context, path Route, out any) error {
 	return read(e.chain, req, out)
 }
 
-// Membership is how an endpoint's node stands to its cluster.
+// Membership is the cluster membership of an endpoint's node.
 type Membership struct {
-	// Asked is when it was asked.
+	// Asked is when the membership was checked.
 	Asked time.Time
-	// NoQuorum is nil for a node that has it. One that is in no cluster does.
+	// NoQuorum is nil if the node has quorum, which a standalone node always does.
 	NoQuorum *apierrors.NoQuorumError
-	// Offline are the nodes that it is not in touch with.
+	// Offline lists the nodes that it has lost contact with.
 	Offline []string
 }
 
-// sees reports whether the endpoint's node is in touch with most of the cluster, and
-// with the node that is named; "" is the endpoint's own.
+// sees reports whether the endpoint's node has quorum and can reach the named node. "" is the
+// endpoint's own node.
 func (m Membership) sees(node string) bool {
 	return m.NoQuorum == nil && !slices.Contains(m.Offline, node)
 }
 
 type provingKey struct{}
 
-// Proving is for calls that something is to be proven by, such as that a guest is
-// gone or stopped: they are answered by a node that said no earlier than now that it
-// has quorum, or fail with a [*NoQuorumError].
+// Proving returns a context for calls whose results serve as proof, for example that a guest is
+// deleted or stopped. Each call is served by a node that has confirmed its quorum since the context
+// was created, or fails with a [*apierrors.NoQuorumError].
 func (c *Client) Proving(ctx context.Context) context.Context {
 	if IsProving(ctx) {
 		return ctx
@@ -63,12 +63,12 @@ func (c *Client) Proving(ctx context.Context) context.Context {
 	return context.WithValue(ctx, provingKey{}, c.options.Clock.Now())
 }
 
-// IsProving reports whether a call is part of a proof.
+// IsProving reports whether a context comes from [Client.Proving].
 func IsProving(ctx context.Context) bool { return ctx.Value(provingKey{}) != nil }
 
-// CheckQuorum returns a [*apierrors.NoQuorumError] if endpoints answer, and the node of none
-// has quorum. Outside of a proof the first one is asked only if it is in doubt. That nobody
-// answers is for the next call to tell.
+// CheckQuorum returns a [*apierrors.NoQuorumError] if endpoints respond but none of their nodes has
+// quorum. Unless the context requires quorum, the first endpoint is checked only if it is suspect.
+// Unreachable endpoints are not an error here; the next call reports them.
 func (c *Client) CheckQuorum(ctx context.Context) error {
 	var none error
 	for _, index := range c.endpoints.order() {
@@ -83,9 +83,8 @@ func (c *Client) CheckQuorum(ctx context.Context) error {
 	return none
 }
 
-// AnswersWithQuorum reports whether what was just read has come from a node with quorum.
-// That is known only while the first endpoint answers: once another does, the change may
-// have come after the read.
+// AnswersWithQuorum reports whether the last read came from a node with quorum. That is known only
+// while the first endpoint is in use, because a failover may have happened after the read.
 func (c *Client) AnswersWithQuorum(ctx context.Context) bool {
 	if c.endpoints.order()[0] != 0 {
 		return false
@@ -94,20 +93,21 @@ func (c *Client) AnswersWithQuorum(ctx context.Context) bool {
 	return err == nil && m.NoQuorum == nil
 }
 
-// memberships remembers for a while how the endpoints' nodes stand.
+// memberships caches the cluster membership of the endpoints' nodes.
 type memberships struct {
 	ask   func(ctx context.Context, host string) (Membership, error)
 	clock Clock
-	// first is set where each endpoint is to be asked before its first use.
+	// first is set if each endpoint must be checked before its first use.
 	first bool
 
 	mu    sync.Mutex
 	hosts map[string]*lastMembership
-	// doubts are the endpoints whose nodes may be cut off, or see that others are.
+	// doubts marks the suspect endpoints, whose nodes may be cut off or have lost contact with
+	// others.
 	doubts map[string]bool
 }
 
-// doubt notes whether an endpoint's node is to be asked before the next call.
+// doubt records whether an endpoint's node must be checked before the next call.
 func (s *memberships) doubt(host string, doubtful bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -124,17 +124,18 @@ func (s *memberships) doubted(host string) bool {
 	return doubtful || !known && s.first
 }
 
-// lastMembership is what one endpoint said last. Who holds the turn may ask, and write.
+// lastMembership is the result of an endpoint's last check. Only the holder of turn may run a check
+// or write to it.
 type lastMembership struct {
 	turn chan struct{}
 	said Membership
-	// err is why it last said nothing, and failed when that was known.
+	// err is the error of the last failed check, and failed is its time.
 	err    error
 	failed time.Time
 }
 
-// of is how an endpoint's node stands, good enough for a call that the given node is
-// to answer through it.
+// of returns the membership of an endpoint's node, recent enough for a call to node through that
+// endpoint.
 func (s *memberships) of(ctx context.Context, host, node string) (Membership, error) {
 	now := s.clock.Now()
 	since, proving := ctx.Value(provingKey{}).(time.Time)
@@ -146,7 +147,7 @@ func (s *memberships) of(ctx context.Context, host, node string) (Membership, er
 	}
 	m, err := s.since(ctx, host, since)
 	if err == nil && !m.sees(node) {
-		// That may have passed.
+		// The node may have recovered.
 		m, err = s.since(ctx, host, now)
 	}
 	if err == nil {
@@ -155,8 +156,8 @@ func (s *memberships) of(ctx context.Context, host, node string) (Membership, er
 	return m, err
 }
 
-// since is what an endpoint's node said at that time or later. One caller asks for all
-// who wait.
+// since returns the membership of an endpoint's node, checked no earlier than since. Waiting
+// callers share one check.
 func (s *memberships) since(ctx context.Context, host string, since time.Time) (Membership, error) {
 	of, came := s.at(host), s.clock.Now()
 	select {

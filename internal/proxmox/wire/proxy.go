@@ -14,10 +14,10 @@ import (
 	"terraform-provider-proxmox/internal/textfile"
 )
 
-// reverseProxy is what a proxy in front of the API wants of each request. It is applied
-// below the log, which sees none of it.
+// reverseProxy contains the path prefixes and headers that a proxy in front of the API requires.
+// They are applied below the logging layer, and so are never logged.
 type reverseProxy struct {
-	// prefixes are the paths before /api2/json, escaped, by host and port.
+	// prefixes contains the escaped paths before /api2/json, by host and port.
 	prefixes map[string]string
 	headers  http.Header
 }
@@ -27,20 +27,20 @@ var (
 	ownHeaders = []string{"Accept-Encoding", "Connection", "Content-Length", "Content-Type", "Csrfpreventiontoken", "Transfer-Encoding"}
 )
 
-// headers reports what is wrong with the extra headers in p, without their values.
+// headers returns the extra headers. It adds problems to p without including header values.
 func (o *Connection) headers(p *Problems) http.Header {
 	headers := http.Header{}
 	for _, given := range slices.Sorted(maps.Keys(o.Headers)) {
 		name, value := http.CanonicalHeaderKey(given), strings.TrimSpace(textfile.Decode(o.Headers[given]))
 		switch {
 		case !headerName.MatchString(name):
-			p.Add("Headers", "has a name that is not valid for an HTTP header; it has no colon and no spaces")
+			p.Add("Headers", "contains an invalid HTTP header name; names must not contain colons or spaces")
 		case strings.ContainsFunc(value, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }):
 			p.Add("Headers", "has a line break or a control character in the value of "+name)
 		case slices.Contains(ownHeaders, name):
 			p.Add("Headers", "cannot set "+name+", which the provider sets itself")
 		case name == "Authorization" && o.Username == "":
-			p.Add("Headers", "cannot set Authorization, which carries the API token; have the proxy read another header, or log in with a username")
+			p.Add("Headers", "cannot set Authorization, which carries the API token; configure the proxy to read another header, or log in with a username")
 		case headers[name] != nil:
 			p.Add("Headers", "has "+name+" twice")
 		default:
@@ -74,8 +74,8 @@ func (r reverseProxy) rewrite(req *http.Request) {
 	}
 }
 
-// presentCertificate has the connection present the client certificate, if one is configured,
-// and reports what is wrong with it in p.
+// presentCertificate adds the client certificate, if one is configured, to config. It adds problems
+// to p.
 func (o *Connection) presentCertificate(config *tls.Config, p *Problems) {
 	certificate, certificateField := textOrFile("ClientCertificate", o.ClientCertificatePEM, o.ClientCertificateFile, p)
 	key, keyField := textOrFile("ClientKey", o.ClientKeyPEM, o.ClientKeyFile, p)
@@ -86,7 +86,7 @@ func (o *Connection) presentCertificate(config *tls.Config, p *Problems) {
 		p.Add("ClientCertificateFile", "is missing: a client key is set, but no client certificate")
 		return
 	case keyField == "" && !textfile.HasPrivateKey(certificate):
-		p.Add("ClientKeyFile", "is missing: the client certificate comes without its private key")
+		p.Add("ClientKeyFile", "is missing: the client certificate does not include its private key")
 		return
 	case keyField == "":
 		key, keyField = certificate, certificateField
@@ -107,11 +107,12 @@ func (o *Connection) presentCertificate(config *tls.Config, p *Problems) {
 		p.Add(keyField, fmt.Sprintf("cannot be used with the client certificate: %v", err))
 		return
 	}
-	// Unlike Certificates it is sent whichever authorities the server names.
+	// Unlike Certificates, this sends the certificate no matter which CAs the server lists.
 	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
 }
 
-// textOrFile reads an option that has both forms, and names its field; "" where it is not set.
+// textOrFile reads an option that can be given inline or as a file. field is the name of the field
+// that is set, or "" if neither is.
 func textOrFile(option, text, file string, p *Problems) (content, field string) {
 	switch {
 	case file == "" && text == "":
@@ -119,20 +120,20 @@ func textOrFile(option, text, file string, p *Problems) (content, field string) 
 	case file == "":
 		return text, option + "PEM"
 	case text != "":
-		p.Add(option+"File", "give the text or the file that holds it, not both")
+		p.Add(option+"File", "set either the PEM text or the file that contains it, not both")
 	case strings.Contains(file, "-----BEGIN"):
-		p.Add(option+"File", "must be the name of a file, not its content")
+		p.Add(option+"File", "must be a file path, not the file's content")
 		return file, option + "File"
 	}
 	raw, err := os.ReadFile(file) //nolint:gosec // The path is the user's own setting.
 	if err != nil {
-		p.Add(option+"File", fmt.Sprintf("cannot read it: %v", err))
+		p.Add(option+"File", fmt.Sprintf("cannot read the file: %v", err))
 	}
 	return string(raw), option + "File"
 }
 
-// refusesClient reports whether the server ended the handshake for the client's certificate.
-// With TLS 1.3 the client learns that only after it has sent its request.
+// refusesClient reports whether the server aborted the handshake because of the client certificate.
+// With TLS 1.3, the client learns this only after sending its request.
 func refusesClient(err error) bool {
 	return clientAlert.MatchString(err.Error())
 }

@@ -10,19 +10,19 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// retrying repeats by meaning: a read always, a mutation only when it is known
-// not to have begun, and one that the gate permitted never (its caller asks the
-// gate again). An answer "already exists" to a repeated call is no success.
+// retrying retries according to the kind of request: a read always, a mutation only if it is known
+// not to have started, and a gate-permitted mutation never, because its caller must get a new
+// permission. An "already exists" response to a retry is not treated as success.
 //
-// It goes on until the operation's deadline, and not by a count: a restart of PVE's
-// daemons takes a quarter of a minute. A node that stays silent is given up sooner,
-// by all who ask it, see [silences].
+// Retries continue until the operation's deadline instead of for a fixed count, because restarting
+// PVE's daemons takes about 15 seconds. All callers give up sooner on a node that stays
+// unresponsive: see [silences].
 type retrying struct {
 	next   http.RoundTripper
 	policy RetryPolicy
 	clock  Clock
 	silent *silences
-	// misses asks the cluster whether it misses a node.
+	// misses reports whether the cluster lists a node as offline.
 	misses func(ctx context.Context, next http.RoundTripper, node string) bool
 }
 
@@ -48,7 +48,7 @@ func (t *retrying) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 }
 
-// streak is one failure that comes again and again.
+// streak is a run of identical failures.
 type streak struct {
 	err         error
 	since, last time.Time
@@ -62,15 +62,15 @@ func (s streak) then(err error, now time.Time) streak {
 	return s
 }
 
-// isOver reports whether a failure would have passed if it could: one over another
-// guest passes with that guest, and is a broken image where it is the same for long; a
-// node that answers others and not this call has something else than a restart.
+// isOver reports whether a failure has lasted too long to be transient. An error about another
+// guest ends once that guest is gone, so a persistent one means a broken image. A node that serves
+// other calls but keeps failing this one is not just restarting.
 func (s streak) isOver() bool {
 	e, answered := apierrors.Answer(s.err)
 	return answered && (apierrors.IsOfAnother(e) || e.Status >= apierrors.StatusNoConnection) && s.last.Sub(s.since) >= doubt
 }
 
-// patience is how long a call may be made again.
+// patience returns how long a call may be retried.
 func (t *retrying) patience(ctx context.Context) time.Duration {
 	if deadline, ok := ctx.Deadline(); ok {
 		return time.Until(deadline)
@@ -78,7 +78,7 @@ func (t *retrying) patience(ctx context.Context) time.Duration {
 	return t.policy.Patience
 }
 
-// try makes a request once, and keeps in mind who did not answer.
+// try sends a request once and records whether its target responded.
 func (t *retrying) try(req *http.Request) (*http.Response, error) {
 	current, err := resend(req)
 	if err != nil {
@@ -94,20 +94,20 @@ func (t *retrying) try(req *http.Request) (*http.Response, error) {
 	_, answered := apierrors.Answer(err)
 	switch place, silent := silentPlace(req, err); {
 	case req.Context().Err() != nil:
-		// Who stopped listening has learnt nothing.
+		// A canceled call says nothing about the target.
 	case err != nil && current.Context().Err() != nil:
 		return nil, silentError(req, apiPath(req))
 	case silent && isRead(req):
 		t.silent.begin(place, asked, t.clock.Now())
-	case silent: // What a mutation waits for may be its own work.
+	case silent: // A mutation may time out because of its own work.
 	case err == nil, answered:
 		t.silent.end(apiPath(req), t.clock.Now())
 	}
 	return resp, err
 }
 
-// isGivenUp reports whether who did not answer was silent for too long, or is a node
-// that the cluster misses.
+// isGivenUp reports whether the target has been unresponsive for too long, or is a node that the
+// cluster lists as offline.
 func (t *retrying) isGivenUp(req *http.Request, err error) bool {
 	if _, long := t.silent.long(apiPath(req), t.clock.Now()); long {
 		return true
@@ -132,8 +132,8 @@ func (t *retrying) repeatable(req *http.Request, err error) bool {
 	}
 }
 
-// pause is the time to wait after an attempt (0 is the first): doubling, with
-// jitter, so that parallel callers do not meet again.
+// pause returns the delay after an attempt, counted from 0. It doubles each time, with jitter so
+// that parallel callers do not collide again.
 func (p RetryPolicy) pause(attempt int) time.Duration {
 	pause := p.Max
 	if attempt < 16 {
@@ -145,8 +145,8 @@ func (p RetryPolicy) pause(attempt int) time.Duration {
 	return pause/2 + rand.N(pause/2) //nolint:gosec // jitter needs no secrecy
 }
 
-// Retry calls try until it says not to do so again, and returns its last error. The pauses
-// in between grow. When the context ends in one of them, the error is both.
+// Retry calls try, with growing delays, until it returns false, and returns its last error. If the
+// context ends during a delay, the result wraps both errors.
 func (c *Client) Retry(ctx context.Context, try func() (again bool, err error)) error {
 	for attempt := 0; ; attempt++ {
 		again, err := try()
@@ -162,8 +162,8 @@ func (c *Client) Retry(ctx context.Context, try func() (again bool, err error)) 
 	}
 }
 
-// Backoff waits before a repetition (attempt 0 is the first) and returns the
-// context's error when that ends first.
+// Backoff waits before a retry; attempt counts from 0. It returns the context's error if the
+// context ends first.
 func (c *Client) Backoff(ctx context.Context, attempt int) error {
 	return c.options.Clock.Sleep(ctx, c.options.Retry.pause(attempt))
 }

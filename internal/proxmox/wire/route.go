@@ -9,28 +9,28 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// Route is the path of a call. Only [At] makes one, so that no text of a user, of a
-// state or of an answer leads a call elsewhere.
+// Route is the path of a call. Only [At] and [Fill] create one, so that text from a user, a state
+// or a response cannot redirect a call.
 type Route struct {
-	// path is escaped, and empty where a segment was refused.
+	// path is escaped. It is empty if a segment was rejected.
 	path string
 	err  error
 }
 
 func (r Route) String() string { return r.path }
 
-// SegmentError is a call that was not made: a name in its path is none that PVE has
-// there, and might have led to something else.
+// SegmentError reports that a call was not sent because a name in its path is invalid in that
+// position, and might have addressed something else.
 type SegmentError struct {
-	// What is the kind of name that was wanted, Text what was given for it.
+	// What describes the expected kind of name, and Text is the given value.
 	What, Text string
 }
 
 func (e *SegmentError) Error() string {
-	return fmt.Sprintf("%.200q is not %s, so that Proxmox VE was not asked", e.Text, e.What)
+	return fmt.Sprintf("%.200q is not %s; no request was sent to Proxmox VE", e.Text, e.What)
 }
 
-// form is how PVE spells the names of one kind.
+// form is the syntax of one kind of name in PVE.
 type form struct {
 	what    string
 	pattern *regexp.Regexp
@@ -42,40 +42,40 @@ func formOf(what, pattern string) form {
 
 const (
 	storagePattern = `[A-Za-z][A-Za-z0-9._-]*[A-Za-z0-9]`
-	// filePattern is a folder or a file in a volume's id. None begins with a dot.
+	// filePattern matches a directory or file name in a volume ID. It cannot start with a dot.
 	filePattern     = `[A-Za-z0-9_][^/%?#\\[:cntrl:]]*`
 	firewallPattern = `[A-Za-z][A-Za-z0-9_-]+`
 )
 
 var (
-	word         = formOf("a word of the API", `[a-z][a-z0-9_-]*`)
-	guestID      = formOf("the id of a guest", `[1-9][0-9]{2,8}`)
-	firewallName = formOf("the name of a security group, an IP set or an alias", firewallPattern)
-	rulePosition = formOf("the position of a rule", `[0-9]{1,9}`)
+	word         = formOf("a valid API path segment", `[a-z][a-z0-9_-]*`)
+	guestID      = formOf("a valid VMID", `[1-9][0-9]{2,8}`)
+	firewallName = formOf("a valid name for a security group, IP set or alias", firewallPattern)
+	rulePosition = formOf("a valid rule position", `[0-9]{1,9}`)
 )
 
-// namesAfter tells what may follow a word of a path; everything else is a word itself.
+// namesAfter maps a fixed path segment to the names that may follow it. All other segments must be
+// fixed words.
 var namesAfter = map[string][]form{
-	"nodes": {formOf("the name of a node", `[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?`)},
+	"nodes": {formOf("a valid node name", `[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?`)},
 	"qemu":  {guestID},
-	// What a node can do with QEMU is no guest's.
+	// In capabilities/qemu, "qemu" is not followed by a VMID.
 	"capabilities": {word, word},
 	"lxc":          {guestID},
-	"storage":      {formOf("the name of a storage", storagePattern)},
-	"content":      {formOf("the id of a volume", storagePattern+`:`+filePattern+`(/`+filePattern+`)*`)},
-	"tasks":        {formOf("the id of a task", codec.UPIDPattern)},
-	"resources":    {formOf("the id of a guest under HA", `(vm|ct):[1-9][0-9]{2,8}`)},
-	"replication":  {formOf("the id of a replication job", `[1-9][0-9]{2,8}-[0-9]{1,9}`)},
+	"storage":      {formOf("a valid storage name", storagePattern)},
+	"content":      {formOf("a valid volume ID", storagePattern+`:`+filePattern+`(/`+filePattern+`)*`)},
+	"tasks":        {formOf("a valid task ID", codec.UPIDPattern)},
+	"resources":    {formOf("a valid HA resource ID", `(vm|ct):[1-9][0-9]{2,8}`)},
+	"replication":  {formOf("a valid replication job ID", `[1-9][0-9]{2,8}-[0-9]{1,9}`)},
 	"rules":        {rulePosition},
 	"groups":       {firewallName, rulePosition},
 	"aliases":      {firewallName},
-	"ipset": {firewallName, formOf("an address, a network or an alias",
+	"ipset": {firewallName, formOf("a valid address, network or alias",
 		`[0-9A-Fa-f:]+(\.[0-9]+)*(/[0-9]{1,3})?|((dc|guest)/)?`+firewallPattern)},
 }
 
-// At joins the segments of a path, each of which has to be what PVE has in its place.
-// To escape them is not enough: PVE unescapes a path before it splits it, and leaves
-// out empty segments.
+// At joins the segments of a path, each of which must be valid in its position. Escaping them is
+// not enough, because PVE unescapes a path before splitting it and drops empty segments.
 func At(segments ...string) Route {
 	var path strings.Builder
 	var expected []form
@@ -94,16 +94,16 @@ func At(segments ...string) Route {
 	return Route{path: path.String()}
 }
 
-// objectName is what names an object in a path: a user, a rule, a storage. Neither a slash
-// nor two dots lead anywhere else.
-var objectName = formOf("the name of an object", `[A-Za-z0-9_]([A-Za-z0-9_@!:+-]|\.[A-Za-z0-9_@!:+-])*`)
+// objectName is the syntax of an object's name in a path, such as a user, rule or storage. It
+// excludes slashes and "..", which could address something else.
+var objectName = formOf("a valid object name", `[A-Za-z0-9_]([A-Za-z0-9_@!:+-]|\.[A-Za-z0-9_@!:+-])*`)
 
-// userID is whatever PVE takes as a user: without a slash, and with a realm, so that it is
-// neither empty nor dots alone. Percent signs are safe, since PVE unescapes a path once.
-var userID = formOf("the id of a user", `[^\s:/[:cntrl:]]+@[A-Za-z][A-Za-z0-9._-]+`)
+// userID accepts every user ID that PVE does. It excludes slashes and requires a realm, so it is
+// never empty or only dots. Percent signs are safe, because PVE unescapes a path only once.
+var userID = formOf("a valid user ID", `[^\s:/[:cntrl:]]+@[A-Za-z][A-Za-z0-9._-]+`)
 
-// Fill is the path that a template of PVE's schema makes, such as "/access/users/{userid}",
-// whose placeholders stand for single names.
+// Fill builds a path from a template in PVE's schema, such as "/access/users/{userid}". Each
+// placeholder is replaced by a single name.
 func Fill(template string, names map[string]string) Route {
 	var path strings.Builder
 	for segment := range strings.SplitSeq(strings.TrimPrefix(template, "/"), "/") {
@@ -125,6 +125,6 @@ func Fill(template string, names map[string]string) Route {
 	return Route{path: path.String()}
 }
 
-// IsWord reports whether a text is spelled as the API's own words are, such as the keys of
-// a configuration.
+// IsWord reports whether text has the syntax of the API's own identifiers, such as configuration
+// keys.
 func IsWord(text string) bool { return word.pattern.MatchString(text) }

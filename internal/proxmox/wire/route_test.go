@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// fragments are what PVE makes of a path: it unescapes the whole, splits it at
-// slashes, and leaves out empty parts.
+// fragments parses a path like PVE: it unescapes the whole path, splits it at slashes, and drops
+// empty parts.
 func fragments(t *testing.T, path Route) []string {
 	t.Helper()
 	u, err := url.Parse("https://pve1:8006" + path.String())
@@ -38,7 +38,7 @@ func TestPaths(t *testing.T) {
 	}
 }
 
-// places are paths with a gap where a name is to stand.
+// places are paths with a gap for a name.
 var places = [][]string{
 	{"nodes", gap, "firewall", "options"},
 	{"nodes", gap, "qemu", "101", "config"},
@@ -80,7 +80,7 @@ func TestNamesThatChangeAPathAreRefused(t *testing.T) {
 	}
 }
 
-// FuzzPath holds that a name fills its own place of a path and no other.
+// FuzzPath checks that a name never affects other segments of a path.
 func FuzzPath(f *testing.F) {
 	for i := range places {
 		for _, name := range []string{"pve1", "101", "seeds:iso/x.iso", "10.0.0.0/8", "dc/office", "a/../b", "%2e%2e", "UPID:pve1:0000CDD9:001F60A5:65F0A5C2:qmclone:9000:root@pam:"} {

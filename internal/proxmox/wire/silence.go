@@ -14,47 +14,47 @@ import (
 )
 
 const (
-	// doubt is how long a node may be silent before it counts as gone, and an
-	// endpoint that never answered as wrong: a restart of PVE's daemons takes half
-	// of it. PVE's proxy waits for half a minute, so that one such wait is enough.
+	// doubt is how long a node may be unresponsive before it counts as down, and an endpoint that
+	// has never responded before it counts as wrong. Restarting PVE's daemons takes half of that.
+	// PVE's proxy waits for half a minute, so one proxy timeout is enough.
 	doubt = 25 * time.Second
-	// silenceLife is how long who was silent for so long is not asked again.
+	// silenceLife is how long a target is skipped once it counts as down.
 	silenceLife = 15 * time.Second
 )
 
-// silences remembers who does not answer, for all calls: one of them finds out.
-// They are kept by the beginning of a path: a node, or a storage or guest on it that
-// holds up the node's daemon; "" stands for the endpoints.
+// silences tracks unresponsive targets for all calls, so that only one call has to find out.
+// Targets are keyed by path prefix: a node, or a storage or guest that blocks the node's daemon. ""
+// represents the endpoints.
 type silences struct {
-	// patience bounds the silence of endpoints that have answered before.
+	// patience is how long endpoints that have responded before may be unresponsive.
 	patience time.Duration
 
 	mu sync.Mutex
-	// heard is when each of them answered last.
+	// heard is when each target last responded.
 	heard map[string]time.Time
 	of    map[string]silence
-	// reads end those that are under way, by the node that is to answer.
+	// reads contains the cancel functions of the reads in progress, by target node.
 	reads map[string]map[*context.CancelFunc]bool
 }
 
-// silence is one that nothing has ended yet. A node that the cluster misses is down.
+// silence is an ongoing outage of one target. down is set for a node that the cluster lists as
+// offline.
 type silence struct {
 	since, last time.Time
 	down        bool
 }
 
-var errSilent = errors.New("it did not answer a moment ago")
+var errSilent = errors.New("it did not respond to a recent request")
 
 func newSilences(patience time.Duration) *silences {
-	// A patience below a millisecond is none: who fails once is silent.
+	// A limit below a millisecond means none, so a single failure counts as an outage.
 	return &silences{
 		patience: patience.Truncate(time.Millisecond), heard: map[string]time.Time{},
 		of: map[string]silence{}, reads: map[string]map[*context.CancelFunc]bool{},
 	}
 }
 
-// check refuses a read of who did not answer a moment ago, after long enough a
-// silence.
+// check rejects a read if its target was recently found to be down.
 func (s *silences) check(req *http.Request, now time.Time) error {
 	place, long := s.long(apiPath(req), now)
 	if !long || !isRead(req) {
@@ -63,12 +63,12 @@ func (s *silences) check(req *http.Request, now time.Time) error {
 	return silentError(req, place)
 }
 
-// silentError is one that [IsUnavailable] knows.
+// silentError returns an error that satisfies [apierrors.IsUnavailable].
 func silentError(req *http.Request, place string) error {
 	return &apierrors.ConnectionError{Method: req.Method, Path: apiPath(req), Endpoint: cmp.Or(nodeOf(place), req.URL.Host), Err: errSilent}
 }
 
-// long finds a silence on the way to a path that was found to last a moment ago.
+// long returns the target along a path that was recently found to be down, if any.
 func (s *silences) long(path string, now time.Time) (place string, long bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -80,7 +80,7 @@ func (s *silences) long(path string, now time.Time) (place string, long bool) {
 	return "", false
 }
 
-// lasts reports whether a silence is too long for a restart.
+// lasts reports whether an outage is too long to be a restart.
 func (s *silences) lasts(place string, found silence) bool {
 	bound := min(doubt, s.patience)
 	if place == "" && !s.heard[place].IsZero() {
@@ -89,8 +89,8 @@ func (s *silences) lasts(place string, found silence) bool {
 	return found.down || found.last.Sub(found.since) >= bound
 }
 
-// follow is a context for a read. It ends when the node that is to answer is found to
-// be silent: a read that waits for a connection would wait for PVE's proxy after that.
+// follow returns a context for a read that is canceled when the target node is found to be down.
+// Otherwise a read that is queued for a connection would go on to wait for PVE's proxy.
 func (s *silences) follow(ctx context.Context, path string) (context.Context, func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	node := nodeOf(path)
@@ -111,9 +111,9 @@ func (s *silences) follow(ctx context.Context, path string) (context.Context, fu
 	}
 }
 
-// begin notes that a call which was made at asked got no answer. Of who was not asked
-// for a while nobody knows whether it was silent all the time, and who answered another
-// call since then was not.
+// begin records that a call sent at asked got no response. An outage starts over if the target was
+// not tried for a while, since it may have been up in between, and never starts before the target's
+// last response.
 func (s *silences) begin(place string, asked, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -131,7 +131,7 @@ func (s *silences) begin(place string, asked, now time.Time) {
 	s.note(place, found)
 }
 
-// down notes that the cluster misses a node.
+// down records that the cluster lists a node as offline.
 func (s *silences) down(place string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -151,7 +151,7 @@ func (s *silences) note(place string, found silence) {
 	}
 }
 
-// end notes an answer.
+// end records a response.
 func (s *silences) end(path string, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -163,10 +163,11 @@ func (s *silences) end(path string, now time.Time) {
 
 const nodesPath = "/nodes/"
 
-// answerers are what can be silent by itself: a node, and on it each storage and guest.
+// answerers matches the targets that can fail independently: a node, and each storage and guest on
+// it.
 var answerers = regexp.MustCompile(`^(` + nodesPath + `([^/]+))(/storage(?:/[^/]+)?|/(?:qemu|lxc)/\d+)?`)
 
-// placesOf lists what a call needs an answer of, the widest first.
+// placesOf lists the targets that a call depends on, outermost first.
 func placesOf(path string) []string {
 	found := answerers.FindStringSubmatch(path)
 	if found == nil {
@@ -175,7 +176,7 @@ func placesOf(path string) []string {
 	return slices.Compact([]string{"", found[1], found[0]})
 }
 
-// nodeOf is the node of a place, "" for the endpoints.
+// nodeOf returns a target's node, or "" for the endpoints.
 func nodeOf(place string) string {
 	if found := answerers.FindStringSubmatch(place); found != nil {
 		return found[2]
@@ -183,10 +184,10 @@ func nodeOf(place string) string {
 	return ""
 }
 
-// silentPlace tells who did not answer. Where PVE's proxy had a connection and then
-// no answer, it may be for a storage or a guest that the node's daemon waits for,
-// but for what the node's own proxy answers. An endpoint that could not reach the node
-// has answered, whatever became of the others.
+// silentPlace returns the target that did not respond. If PVE's proxy connected but got no
+// response, the node's daemon may be waiting for a storage or guest, unless the node's own proxy
+// serves the call. An endpoint that reports that it cannot reach the node has responded, whatever
+// happened to the other endpoints.
 func silentPlace(req *http.Request, err error) (place string, silent bool) {
 	e, ok := apierrors.Answer(err)
 	unreachable := ok && e.Status == apierrors.StatusNoConnection && e.Path == apiPath(req)
@@ -207,14 +208,14 @@ func silentPlace(req *http.Request, err error) (place string, silent bool) {
 	}
 }
 
-// misses reports whether the cluster says that a node is offline.
+// misses reports whether the cluster lists a node as offline.
 func (c *Client) misses(ctx context.Context, chain http.RoundTripper, node string) bool {
 	var nodes []struct{ Node, Status string }
 	err := Endpoint{Host: c.host, c: c, chain: chain}.Get(ctx, At("nodes"), &nodes)
 	return err == nil && slices.ContainsFunc(nodes, func(n struct{ Node, Status string }) bool { return n.Node == node && n.Status == "offline" })
 }
 
-// IsSilent reports whether the node of a path did not answer a moment ago.
+// IsSilent reports whether a path's node recently failed to respond.
 func (c *Client) IsSilent(path Route) bool {
 	place, silent := c.silent.long(path.String(), c.options.Clock.Now())
 	return silent && nodeOf(place) != ""

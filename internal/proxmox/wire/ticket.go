@@ -17,26 +17,26 @@ import (
 	"terraform-provider-proxmox/internal/textfile"
 )
 
-// ticketLife is how long a ticket is used: PVE accepts it for two hours.
+// ticketLife is how long a ticket is used. PVE accepts it for two hours.
 const ticketLife = 110 * time.Minute
 
-// ticketPath is where tickets are had.
+// ticketPath is the login endpoint.
 var ticketPath = At("access", "ticket")
 
 var userPattern = regexp.MustCompile(`^[^\s:/!]+@[A-Za-z][A-Za-z0-9._-]+$`)
 
-// signIn is the credential of a user with a password: a ticket, which lives in
-// memory only, and with it the token that PVE wants beside each write.
+// signIn authenticates a user by password. It keeps the ticket, and the CSRF token that PVE
+// requires for writes, in memory only.
 type signIn struct {
 	c        *Client
 	user     string
 	password string
 	file     string
 
-	// turn lets one caller sign in while the others wait. Who has it may read and
-	// write password, refusal and refused.
+	// turn lets one caller log in while the others wait. Only its holder may access password,
+	// refusal and refused.
 	turn chan struct{}
-	// refusal is PVE's answer to the password refused.
+	// refusal is PVE's error for the password in refused.
 	refusal error
 	refused string
 
@@ -44,31 +44,30 @@ type signIn struct {
 	ticket Ticket
 }
 
-// Ticket is what PVE gives a user who signs in, and the token that it wants beside each
-// write.
+// Ticket is what PVE issues at login, including the CSRF token that it requires for writes.
 type Ticket struct {
 	Value string `json:"ticket"`
 	CSRF  string `json:"CSRFPreventionToken"`
-	// NeedTFA marks a half ticket, good for nothing but the second factor.
+	// NeedTFA marks a partial ticket, which is valid only for submitting the second factor.
 	NeedTFA codec.Bool `json:"NeedTFA"`
 	since   time.Time
 }
 
-// newSignIn reports what is wrong with user and password in p.
+// newSignIn validates the username and password, and adds problems to p.
 func newSignIn(c *Client, p *Problems) *signIn {
 	o := c.options
 	s := &signIn{c: c, user: o.Username, password: textfile.Decode(o.Password), file: o.PasswordFile, turn: make(chan struct{}, 1)}
 	switch {
 	case !strings.Contains(o.Username, "@"):
-		p.Add("Username", "has no realm: a user is named user@realm, for instance terraform@pve or root@pam")
+		p.Add("Username", "has no realm: use the form user@realm, for example terraform@pve or root@pam")
 	case strings.Contains(o.Username, "!"):
-		p.Add("Username", "names a token: give it as the token's id, with its secret")
+		p.Add("Username", "is an API token ID, not a username: set it as the token ID, together with the token secret")
 	case !userPattern.MatchString(o.Username):
-		p.Add("Username", "is not of the form user@realm")
+		p.Add("Username", "must have the form user@realm")
 	}
 	switch {
 	case o.Password != "" && o.PasswordFile != "":
-		p.Add("PasswordFile", "give the password or the file that holds it, not both")
+		p.Add("PasswordFile", "set either the password or the file that contains it, not both")
 	case o.PasswordFile != "":
 		if err := s.readFile(); err != nil {
 			p.Add("PasswordFile", err.Error())
@@ -79,8 +78,7 @@ func newSignIn(c *Client, p *Problems) *signIn {
 	return s
 }
 
-// readFile reads the password: the file's content without the end of its last
-// line.
+// readFile reads the password from the file, without the final line ending.
 func (s *signIn) readFile() error {
 	content, err := os.ReadFile(s.file)
 	if err != nil {
@@ -94,7 +92,7 @@ func (s *signIn) readFile() error {
 	return nil
 }
 
-// authorize signs in where there is no ticket, or an old one.
+// authorize logs in if the ticket is missing or about to expire.
 func (s *signIn) authorize(req *http.Request, next http.RoundTripper) (string, error) {
 	current := s.current()
 	if current.Value == "" || s.c.options.Clock.Now().Sub(current.since) > ticketLife {
@@ -110,8 +108,7 @@ func (s *signIn) authorize(req *http.Request, next http.RoundTripper) (string, e
 	return current.Value, nil
 }
 
-// renew signs in anew after PVE refused a ticket, with the password that the
-// file holds now.
+// renew logs in again after PVE rejected a ticket, rereading the password file if there is one.
 func (s *signIn) renew(req *http.Request, next http.RoundTripper, refused string) (bool, error) {
 	_, err := s.renewTicket(req.Context(), req.URL.Host, next, refused)
 	return err == nil, err
@@ -135,7 +132,7 @@ func (s *signIn) renewTicket(ctx context.Context, host string, next http.RoundTr
 		return current, nil
 	}
 	if s.file != "" {
-		// A file that cannot be read leaves the password as it was.
+		// If the file cannot be read, keep the old password.
 		_ = s.readFile()
 	}
 	if s.refusal != nil && s.refused == s.password {
@@ -152,8 +149,8 @@ func (s *signIn) renewTicket(ctx context.Context, host string, next http.RoundTr
 	return fresh, nil
 }
 
-// remember keeps a refusal of the password: asked again PVE would take seconds
-// to refuse it again, for each call, and might lock the account.
+// remember caches the rejection of a password. Otherwise every call would wait seconds for PVE to
+// reject it again, and might lock the account.
 func (s *signIn) remember(err error) {
 	var refusal *apierrors.SignInError
 	if errors.As(err, &refusal) && (refusal.SecondFactor || apierrors.IsUnauthorized(err)) {
@@ -161,14 +158,13 @@ func (s *signIn) remember(err error) {
 	}
 }
 
-// ask makes the call, of the very endpoint that the request in hand is for:
-// all nodes of a cluster accept the ticket.
+// ask logs in at the endpoint of the current request. All nodes of a cluster accept the ticket.
 func (s *signIn) ask(ctx context.Context, host string, next http.RoundTripper) (Ticket, error) {
 	return s.c.logIn(ctx, host, &explaining{next: next}, s.user, s.password)
 }
 
-// logIn tries a password as it is given, since quotes may be part of one, and then without
-// the quotes and the line ending around it.
+// logIn first tries the password as given, since it may contain quotes, and then without
+// surrounding quotes and line ending.
 func (c *Client) logIn(ctx context.Context, host string, chain http.RoundTripper, user, password string) (Ticket, error) {
 	ticket, err := c.newTicket(ctx, host, chain, user, password)
 	if bare := textfile.Unquote(textfile.Password(password)); apierrors.IsUnauthorized(err) && bare != password && bare != "" {
@@ -177,7 +173,7 @@ func (c *Client) logIn(ctx context.Context, host string, chain http.RoundTripper
 	return ticket, err
 }
 
-// SignIn has PVE give a ticket to a user. Without a password it is the client's own user.
+// SignIn requests a ticket for a user. If password is empty, it uses the client's own password.
 func (c *Client) SignIn(ctx context.Context, user, password string) (Ticket, error) {
 	if password == "" {
 		var p Problems
@@ -199,8 +195,7 @@ func (c *Client) newTicket(ctx context.Context, host string, chain http.RoundTri
 	err = read(chain, req, &fresh)
 	var lost *apierrors.LostAnswerError
 	if errors.As(err, &lost) {
-		// A ticket that nobody has seen harms nobody, and the request in hand was
-		// not sent.
+		// A lost ticket is harmless, and the request that needed it was not sent.
 		err = &apierrors.ConnectionError{Method: req.Method, Path: lost.Path, Endpoint: host, Err: lost.Err}
 	}
 	switch {

@@ -15,27 +15,27 @@ import (
 	"terraform-provider-proxmox/internal/textfile"
 )
 
-// sessionCacheSize is the number of TLS sessions kept for resumption: PVE closes
-// the connection after each protected call, so handshakes are many.
+// sessionCacheSize is the number of TLS sessions kept for resumption. Handshakes are frequent,
+// because PVE closes the connection after each protected call.
 const sessionCacheSize = 64
 
-const trustRemedy = "name the CA that signed it in ca_file or ca_pem, or the certificate itself in tls_fingerprint"
+const trustRemedy = "set ca_file or ca_pem to the CA that signed the certificate, or pin the certificate with tls_fingerprint"
 
-// tlsConfig reports what is wrong with the trust options in p.
+// tlsConfig builds the TLS configuration from the trust options, and adds problems to p.
 func (o *Connection) tlsConfig(p *Problems) *tls.Config {
 	config := &tls.Config{
 		MinVersion:         tls.VersionTLS12,
 		ClientSessionCache: tls.NewLRUClientSessionCache(sessionCacheSize),
 	}
 	if o.trustKinds() > 1 {
-		p.Add("Insecure", "give only one of a CA (text or file), a fingerprint, or insecure")
+		p.Add("Insecure", "set only one of ca_file, ca_pem, tls_fingerprint and insecure")
 		return config
 	}
 	switch {
 	case o.CAFile != "":
 		pem, err := os.ReadFile(o.CAFile)
 		if err != nil {
-			p.Add("CAFile", fmt.Sprintf("cannot read it: %v", err))
+			p.Add("CAFile", fmt.Sprintf("cannot read the file: %v", err))
 			break
 		}
 		config.RootCAs = pool("CAFile", pem, p)
@@ -71,17 +71,16 @@ func pool(field string, pem []byte, p *Problems) *x509.CertPool {
 	case err != nil:
 		p.Add(field, err.Error())
 	case !roots.AppendCertsFromPEM([]byte(certificates)):
-		p.Add(field, "holds a certificate that is cut off or damaged")
+		p.Add(field, "contains a truncated or corrupt certificate")
 	}
 	return roots
 }
 
-// pin accepts certain certificates, whoever signed them and whatever names they
-// bear: PVE's own certificates are signed by the cluster's private CA, and each
-// node has another one.
+// pin accepts only the given certificates, regardless of issuer and names. PVE's own certificates
+// are signed by the cluster's private CA, and each node has a different one.
 func pin(config *tls.Config, want [][sha256.Size]byte) {
 	config.InsecureSkipVerify = true
-	// Unlike VerifyPeerCertificate it is called for resumed sessions too.
+	// Unlike VerifyPeerCertificate, this is also called for resumed sessions.
 	config.VerifyConnection = func(state tls.ConnectionState) error {
 		if len(state.PeerCertificates) == 0 {
 			return errors.New("the server sent no certificate")
@@ -96,7 +95,7 @@ func pin(config *tls.Config, want [][sha256.Size]byte) {
 
 type fingerprintError struct {
 	got [sha256.Size]byte
-	// several is set where more than one certificate was pinned.
+	// several is set if more than one certificate is pinned.
 	several bool
 }
 
@@ -104,7 +103,7 @@ func (e *fingerprintError) Error() string {
 	return "the certificate's SHA-256 fingerprint is " + formatFingerprint(e.got)
 }
 
-// parseFingerprints reads fingerprints with commas or line breaks between them.
+// parseFingerprints parses fingerprints separated by commas or line breaks.
 func parseFingerprints(s string) ([][sha256.Size]byte, error) {
 	var sums [][sha256.Size]byte
 	for each := range strings.SplitSeq(strings.NewReplacer(",\n", ",", "\n", ",").Replace(textfile.Value(s)), ",") {
@@ -124,12 +123,12 @@ func parseFingerprint(s string) ([sha256.Size]byte, error) {
 	}
 	raw, err := hex.DecodeString(strings.NewReplacer(":", "", " ", "").Replace(textfile.Fingerprint(s)))
 	if err != nil || len(raw) != sha256.Size {
-		return sum, errors.New("must be a SHA-256 fingerprint: 32 bytes in hex, with or without colons; several have commas between them")
+		return sum, errors.New("must be a SHA-256 fingerprint: 32 bytes in hex, with or without colons; separate multiple fingerprints with commas")
 	}
 	return [sha256.Size]byte(raw), nil
 }
 
-// formatFingerprint writes a fingerprint as PVE and openssl do.
+// formatFingerprint formats a fingerprint like PVE and openssl.
 func formatFingerprint(sum [sha256.Size]byte) string {
 	pairs := make([]string, len(sum))
 	for i, b := range sum {
@@ -138,7 +137,7 @@ func formatFingerprint(sum [sha256.Size]byte) string {
 	return strings.Join(pairs, ":")
 }
 
-// asTLSError explains a failed handshake; other errors give nil.
+// asTLSError explains a failed handshake. It returns nil for other errors.
 func asTLSError(endpoint string, err error) *apierrors.TLSError {
 	explain := func(cause, problem, remedy string) *apierrors.TLSError {
 		return &apierrors.TLSError{Endpoint: endpoint, Cause: cause, Problem: problem, Remedy: remedy, Err: err}
@@ -153,12 +152,12 @@ func asTLSError(endpoint string, err error) *apierrors.TLSError {
 	)
 	switch {
 	case refusesClient(err):
-		return explain("the endpoint wants a client certificate, or does not accept this one", clientAlert.FindString(err.Error()),
+		return explain("the endpoint requires a client certificate, or rejected the configured one", clientAlert.FindString(err.Error()),
 			"set client_certificate_file and client_key_file to a certificate that the proxy trusts")
 	case errors.As(err, &pinned):
-		which := "not the one that was pinned"
+		which := "which does not match the pinned fingerprint"
 		if pinned.several {
-			which = "none of those that were pinned"
+			which = "which matches none of the pinned fingerprints"
 		}
 		return explain("the node's certificate is not the pinned one", pinned.Error()+", "+which,
 			"if the node's certificate was renewed, update tls_fingerprint; each node has its own certificate, so list those of all endpoints, "+
@@ -166,10 +165,11 @@ func asTLSError(endpoint string, err error) *apierrors.TLSError {
 	case errors.As(err, &unknown):
 		return explain("the node's certificate was signed by an unknown authority", "its certificate"+fingerprintOf(err)+" was signed by an unknown authority", trustRemedy)
 	case errors.As(err, &name):
-		return explain("the node's certificate is for another name", name.Error(), "use a name that the certificate holds as endpoint, or pin it with tls_fingerprint")
+		return explain("the node's certificate does not match the endpoint's host name", name.Error(), "use a host name from the certificate in the endpoint, or "+
+			"pin the certificate with tls_fingerprint")
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
 		return explain("the node's certificate is expired or not yet valid", "its certificate is expired or not yet valid"+dates(invalid.Cert),
-			"renew it (pvecm updatecerts --force) or set this machine's clock")
+			"renew the certificate (pvecm updatecerts --force), or correct this machine's clock")
 	case errors.As(err, &record):
 		return explain("the endpoint does not speak TLS", "it does not speak TLS", "check the endpoint's port; PVE's API listens on "+DefaultPort)
 	case errors.As(err, &verify):

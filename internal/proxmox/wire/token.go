@@ -12,7 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/textfile"
 )
 
-// credential is an API token.
+// credential authenticates with an API token.
 type credential struct {
 	id   codec.TokenID
 	file string
@@ -21,7 +21,7 @@ type credential struct {
 	secret string
 }
 
-// newCredential reports what is wrong with a token in p.
+// newCredential validates the token, and adds problems to p.
 func newCredential(o Connection, p *Problems) *credential {
 	id, err := codec.ParseTokenID(textfile.Token(o.TokenID))
 	if err != nil {
@@ -30,7 +30,7 @@ func newCredential(o Connection, p *Problems) *credential {
 	c := &credential{id: id, file: o.TokenSecretFile, secret: textfile.Value(o.TokenSecret)}
 	switch {
 	case o.TokenSecret != "" && o.TokenSecretFile != "":
-		p.Add("TokenSecretFile", "give the secret or the file that holds it, not both")
+		p.Add("TokenSecretFile", "set either the secret or the file that contains it, not both")
 	case o.TokenSecretFile != "":
 		if c.secret, err = readSecret(o.TokenSecretFile); err != nil {
 			p.Add("TokenSecretFile", err.Error())
@@ -44,11 +44,11 @@ func newCredential(o Connection, p *Problems) *credential {
 	return c
 }
 
-// checkSecret refuses what cannot stand in a header, or is no secret alone.
+// checkSecret rejects a value that is invalid in a header, or contains more than the secret.
 func checkSecret(secret string) error {
 	switch {
 	case strings.ContainsAny(secret, "!=@ \r\n"):
-		return errors.New("is not a secret alone: it holds the token's id too, or several lines")
+		return errors.New("must contain only the secret, without the token ID, spaces or additional lines")
 	case strings.ContainsFunc(secret, func(r rune) bool { return r < ' ' || r > '~' }):
 		return errors.New("contains a character that is not printable ASCII, such as a typographic dash; copy the secret again as plain text")
 	}
@@ -61,16 +61,16 @@ func (c *credential) authorize(req *http.Request, _ http.RoundTripper) (string, 
 	return header, nil
 }
 
-// header is the value of the Authorization header.
+// header returns the value of the Authorization header.
 func (c *credential) header() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return fmt.Sprintf("PVEAPIToken=%s=%s", c.id, c.secret)
 }
 
-// renew reads the file anew, if there is one, and reports whether the header is
-// another one now than the one that PVE refused: perhaps a parallel call has
-// read the file in between. A file without a secret leaves the old one.
+// renew rereads the secret file, if there is one, and reports whether the header now differs from
+// the one that PVE rejected. A parallel call may already have reread the file. If the file has no
+// valid secret, the old one is kept.
 func (c *credential) renew(_ *http.Request, _ http.RoundTripper, refused string) (bool, error) {
 	if c.file == "" {
 		return false, nil

@@ -18,18 +18,17 @@ import (
 const (
 	dialTimeout      = 10 * time.Second
 	handshakeTimeout = 10 * time.Second
-	// PVE's proxy gives the node or daemon behind it 30 seconds, then answers
-	// 596.
+	// PVE's proxy gives the node or daemon behind it 30 seconds, and then responds with 596.
 	readTimeout  = 60 * time.Second
 	writeTimeout = 3 * time.Minute
-	// pveproxy closes a connection that was idle for 5 seconds. To be first
-	// spares requests on connections that are about to close.
+	// pveproxy closes a connection after 5 idle seconds. Closing it first avoids sending a request
+	// on a connection that is about to close.
 	idleTimeout = 4 * time.Second
-	// answerTimeout bounds the time from an answer's head to its end: PVE sends what it
-	// has ready.
+	// answerTimeout limits the time from a response's headers to the end of its body. PVE has the
+	// body ready when it starts sending.
 	answerTimeout = time.Minute
-	// maxAnswer bounds an answer's size in bytes, unpacked. PVE lists ten thousand
-	// guests in five million.
+	// maxAnswer is the maximum uncompressed size of a response in bytes. A list of ten thousand
+	// guests is about 5 MB.
 	maxAnswer = 32 << 20
 )
 
@@ -38,18 +37,18 @@ var (
 	errTooSlow  = errors.New("timed out reading the response")
 )
 
-// transports are the innermost round tripper: it makes one attempt, and reads the
-// answer to its end, so that a cut-off answer is an error of the attempt.
+// transports is the innermost round tripper. It makes one attempt and reads the whole response, so
+// that a truncated response fails that attempt.
 //
-// Unprotected reads share a few connections. Every other call has a connection
-// of its own, since PVE closes that after a protected call anyway. For a
-// mutation it means more: on a fresh connection an error can only mean that PVE
-// may have seen the request, never that an idle connection had gone stale; and
-// net/http, which repeats requests on stale connections, sends none twice.
+// Unprotected reads share a few connections. Every other call gets its own, since PVE closes the
+// connection after a protected call anyway. For mutations this is also a safety measure. On a new
+// connection, an error always means that PVE may have seen the request, never that an idle
+// connection went stale. And net/http, which resends requests on stale connections, never sends one
+// twice.
 type transports struct {
 	pool, read, write *http.Transport
 	proxy             reverseProxy
-	// timeout is answerTimeout, but in tests.
+	// timeout is answerTimeout, except in tests.
 	timeout time.Duration
 }
 
@@ -72,7 +71,7 @@ func newTransports(config *tls.Config, requests int) *transports {
 	return w
 }
 
-// of is the transport for a request.
+// of returns the transport for a request.
 func (w *transports) of(req *http.Request) *http.Transport {
 	switch {
 	case isPooled(req):
@@ -84,13 +83,12 @@ func (w *transports) of(req *http.Request) *http.Transport {
 	}
 }
 
-// pooled is the number of connections that unprotected reads share: 3 of 16 by
-// default, one for each worker of pveproxy, which answers such calls by itself.
-// PVE closes a connection after 100 requests: more of them in use means more of
-// them opened.
+// pooled returns the number of connections that unprotected reads share: by default 3 of 16, one
+// for each pveproxy worker, which serves such calls itself. PVE closes a connection after 100
+// requests, so using more only means opening more.
 func pooled(requests int) int { return max(1, requests/5) }
 
-// single is the number of connections for other calls.
+// single returns the number of connections for other calls.
 func single(requests int) int { return max(1, requests-pooled(requests)) }
 
 func (w *transports) RoundTrip(req *http.Request) (*http.Response, error) {
@@ -117,8 +115,8 @@ func (w *transports) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
-// readWhole reads to the end. The length in bytes, where it is told, only spares
-// growing: it is not believed beyond a megabyte.
+// readWhole reads to the end. length, in bytes, is only a hint for preallocation, and is capped at
+// 1 MiB.
 func readWhole(from io.Reader, length int64) ([]byte, error) {
 	var content bytes.Buffer
 	content.Grow(int(min(max(length, 0), 1<<20)) + bytes.MinRead)
@@ -128,17 +126,15 @@ func readWhole(from io.Reader, length int64) ([]byte, error) {
 
 func isRead(req *http.Request) bool { return req.Method == http.MethodGet }
 
-// protectedRead tells the reads that PVE's schema marks as protected.
+// protectedRead matches the reads that PVE's schema marks as protected.
 var protectedRead = regexp.MustCompile(`^/(cluster/status|cluster/firewall/ipset/[^/]+/.+|access/(users|tfa).*` +
 	`|nodes/[^/]+/(qemu|lxc|replication|storage.*|tasks/.+|firewall/log` +
 	`|(qemu|lxc)/\d+/(firewall/log|firewall/ipset/[^/]+/.+|(status|agent|snapshot|feature|migrate|interfaces).*)))$`)
 
 func isPooled(req *http.Request) bool { return isRead(req) && !protectedRead.MatchString(apiPath(req)) }
 
-// limiting bounds the requests in flight that do not wait for one of the shared
-// connections.
-// It is the last to see a request before that is sent, and refuses one that waited
-// longer than it may.
+// limiting limits the requests in flight that do not use a shared connection. It is the last layer
+// that can delay a request, so it also rejects one whose permission expired while it waited.
 type limiting struct {
 	next  http.RoundTripper
 	slots chan struct{}
@@ -163,13 +159,13 @@ func (t *limiting) RoundTrip(req *http.Request) (*http.Response, error) {
 
 type nestedKey struct{}
 
-// Nested marks a call that is made in the middle of another one, which has its room
-// already and waits for it.
+// Nested marks a call made during another call, which already has a request slot and is waiting for
+// this one.
 func Nested(ctx context.Context) context.Context { return context.WithValue(ctx, nestedKey{}, true) }
 
 func isNested(ctx context.Context) bool { return ctx.Value(nestedKey{}) != nil }
 
-// resend copies a request, its body anew, so that it can be sent once more.
+// resend copies a request with a new body, so that it can be sent again.
 func resend(req *http.Request) (*http.Request, error) {
 	clone := req.Clone(req.Context())
 	if req.GetBody == nil {
@@ -177,7 +173,7 @@ func resend(req *http.Request) (*http.Request, error) {
 	}
 	body, err := req.GetBody()
 	if err != nil {
-		return nil, fmt.Errorf("repeating the request: %w", err)
+		return nil, fmt.Errorf("reopening the request body: %w", err)
 	}
 	clone.Body = body
 	return clone, nil
@@ -185,13 +181,13 @@ func resend(req *http.Request) (*http.Request, error) {
 
 type guardedKey struct{}
 
-// Guarded marks a mutation that the gate permitted: the permission holds for
-// this very moment, so that the call is not repeated later.
+// Guarded marks a mutation that the gate permitted. The permission is valid only now, so the call
+// is not retried.
 func Guarded(ctx context.Context) context.Context { return Timely(ctx, time.Time{}) }
 
-// Timely is Guarded for a call that carries no digest, so that nothing but the
-// time tells that the guest is still the one that the gate has read: past its end
-// the call fails with a [*LateError].
+// Timely is like [Guarded] for a call without a digest, where only the elapsed time suggests that
+// the guest is still the one that the gate read. After end, the call fails with a
+// [*apierrors.LateError].
 func Timely(ctx context.Context, end time.Time) context.Context {
 	return context.WithValue(ctx, guardedKey{}, end)
 }
@@ -200,8 +196,8 @@ func isGuarded(ctx context.Context) bool { return ctx.Value(guardedKey{}) != nil
 
 type impatientKey struct{}
 
-// Impatient marks the calls of a heavy task: one that could not have a lock in time is
-// not made again before there is room for it, see [limiter].
+// Impatient marks the calls of a heavy task. After a lock timeout such a call is not retried here,
+// but goes back through the [limiter].
 func Impatient(ctx context.Context) context.Context {
 	return context.WithValue(ctx, impatientKey{}, true)
 }

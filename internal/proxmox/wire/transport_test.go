@@ -15,8 +15,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// TestTransportOfACall holds that a poll of a task does not wait as long as a
-// write, and that only what PVE keeps a connection for has one that is kept.
+// TestTransportOfACall checks that a task poll has a shorter timeout than a write, and that
+// keep-alive is used only for calls after which PVE keeps the connection open.
 func TestTransportOfACall(t *testing.T) {
 	t.Parallel()
 	w := newTransports(&tls.Config{MinVersion: tls.VersionTLS12}, 16)
@@ -75,8 +75,7 @@ func TestWaitingForASlotIsCancellable(t *testing.T) {
 	}
 }
 
-// TestAnswersAreBounded: neither an answer that is too large nor one that never ends
-// holds a call.
+// TestAnswersAreBounded checks that neither an oversized nor an endless response blocks a call.
 func TestAnswersAreBounded(t *testing.T) {
 	t.Parallel()
 	blank := bytes.Repeat([]byte(" "), 1<<20)
@@ -121,7 +120,8 @@ func TestAnswersAreBounded(t *testing.T) {
 	}
 }
 
-// TestLateAfterOtherRequests: the wait for other requests counts, too.
+// TestLateAfterOtherRequests checks that waiting for a request slot counts toward a permission's
+// expiry.
 func TestLateAfterOtherRequests(t *testing.T) {
 	t.Parallel()
 	clock := pvetest.NewIdleClock()
@@ -180,8 +180,8 @@ func TestPauseGrowsWithJitter(t *testing.T) {
 	}
 }
 
-// TestSilenceOfOneCall: one call that hangs while its node answers others is no silence
-// of the node.
+// TestSilenceOfOneCall checks that one hanging call does not mark a node as down while it serves
+// others.
 func TestSilenceOfOneCall(t *testing.T) {
 	t.Parallel()
 	clock := pvetest.NewIdleClock()

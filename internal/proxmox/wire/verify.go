@@ -5,7 +5,7 @@ import (
 	"crypto/x509"
 )
 
-// VerifyCertificate verifies a chain, which is not empty, as a handshake with a host would.
+// VerifyCertificate verifies a non-empty chain as a handshake with host would.
 func (c *Client) VerifyCertificate(chain []*x509.Certificate, host string) error {
 	var problems Problems
 	config := c.options.tlsConfig(&problems)
