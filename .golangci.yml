@@ -40,7 +40,7 @@ linters:
     - wastedassign
 
   settings:
-    # The import arrows, which internal/arch_test.go holds too. The longest
+    # The import arrows, which internal/arch_test.go enforces too. The longest
     # matching prefix decides.
     depguard:
       rules:
@@ -52,7 +52,7 @@ linters:
             - terraform-provider-proxmox/internal/textfile
           deny:
             - pkg: github.com/hashicorp
-              desc: the client knows no Terraform
+              desc: the client must not depend on Terraform
             - pkg: terraform-provider-proxmox
               desc: the client imports nothing else of this module
         operations-know-no-terraform:
@@ -63,7 +63,7 @@ linters:
             - terraform-provider-proxmox/internal/proxmox
           deny:
             - pkg: github.com/hashicorp
-              desc: what is done with the client knows no Terraform
+              desc: lifecycle, fencing and privileges must not depend on Terraform
             - pkg: terraform-provider-proxmox
               desc: arrows go engine, tfbase, lifecycle and fencing, privileges, proxmox
         seeds-know-nothing-else:
@@ -73,9 +73,9 @@ linters:
             - terraform-provider-proxmox/internal/textfile
           deny:
             - pkg: github.com/hashicorp
-              desc: a seed is files and bytes
+              desc: package seed must depend on neither Terraform nor the client
             - pkg: terraform-provider-proxmox
-              desc: a seed is files and bytes
+              desc: package seed must depend on neither Terraform nor the client
         lab-knows-no-client:
           list-mode: lax
           files: ["**/pvelab/**"]
@@ -83,7 +83,7 @@ linters:
             - terraform-provider-proxmox/pvelab
           deny:
             - pkg: github.com/hashicorp
-              desc: the lab knows no Terraform
+              desc: the lab must not depend on Terraform
             - pkg: terraform-provider-proxmox
               desc: a misunderstanding shared with the client would hide a bug
         shared-by-resources:
@@ -183,22 +183,22 @@ linters:
     rules:
       - path: _test\.go|^internal/acctest/objecttest/
         linters: [funlen, gosec, noctx, unparam, bodyclose]
-      # The lab speaks PVE's texts.
+      # The lab returns PVE's error texts.
       - path: ^pvelab/
         linters: [revive]
         text: error-strings
       - path: ^pvelab/
         linters: [staticcheck]
         text: ST1005
-      # Its digests and random numbers are PVE's kind, and no secrets.
+      # The lab imitates PVE's digests and random numbers, which are not secrets.
       - path: ^pvelab/
         linters: [gosec]
         text: G401|G404|G501|G505
-      # It reads and writes where its caller says, and runs in a build only.
+      # docgen uses the paths that its caller passes, and only runs in a build.
       - path: internal/docgen/
         linters: [gosec]
         text: G304|G703
-      # Conversions of a type's values take a context and look at none.
+      # The framework's value conversions take a context and do not use it.
       - linters: [contextcheck]
         text: ->valueOf`
 

@@ -1,6 +1,6 @@
 # A release: what the registries read (zips, checksums, their signature, the
 # manifest), the lab as a second artifact, and a bill of materials of each.
-# "make release-snapshot" makes all of it without publishing.
+# "make release-snapshot" builds all of it without publishing.
 version: 2
 
 project_name: terraform-provider-proxmox
@@ -13,7 +13,7 @@ before:
 snapshot:
   version_template: "{{ incpatch .Version }}-dev.{{ .ShortCommit }}"
 
-# Every build is the same wherever it is made: no path, no clock, no cgo.
+# Builds are reproducible: no paths, no timestamps, no cgo.
 builds:
   - &build
     id: provider
@@ -78,9 +78,9 @@ signs:
 
 release:
   extra_files: *manifest
-  # Published by hand once it has been looked at.
+  # Published manually, after review.
   draft: true
 
 changelog:
-  # CHANGELOG.md is written by hand.
+  # CHANGELOG.md is not generated.
   disable: true

@@ -6,12 +6,12 @@ LDFLAGS := -s -w -X main.version=$(VERSION)
 TOOL    := go tool -modfile=tools/go.mod
 
 # What the test targets run: PKG narrows the packages, ACC_RUN the acceptance
-# tests, TESTFLAGS goes to go test as it is.
+# tests, TESTFLAGS is passed to go test.
 PKG       ?= ./...
 ACC_RUN   ?= ^TestAcc
 TESTFLAGS ?=
 
-# How long one package's tests may take: it ends what hangs, not what is slow.
+# The timeout for one package's tests. It is meant to catch hangs, not slow tests.
 TIMEOUT ?= 3h
 
 .DEFAULT_GOAL := help
@@ -26,37 +26,37 @@ build: ## Build the provider and the lab into bin/
 	go build -ldflags '$(LDFLAGS)' -o bin/ . ./cmd/pvelab
 
 .PHONY: install
-install: build ## Install both into Go's bin folder and say how to use them
+install: build ## Install both into Go's bin directory and print how to use them
 	go install -ldflags '$(LDFLAGS)' . ./cmd/pvelab
 	@scripts/dev-overrides.sh
 
 .PHONY: demo
-demo: build ## Apply, change by hand, put back and destroy VMs on the embedded lab
+demo: build ## Create VMs on the embedded lab, correct drift, and destroy them
 	scripts/with-cli.sh go run ./internal/live -demo
 
 .PHONY: test
-test: ## Run all tests: unit, then acceptance, which run even where the first have failed
+test: ## Run all tests: unit, then acceptance (even if unit tests fail)
 	$(call each,unit acc)
 
-# each makes some targets, the next one even where one has failed, and fails then.
+# each runs all the given targets, and fails at the end if any of them failed.
 define each
 @failed=; for target in $(1); do $(MAKE) --no-print-directory $$target || failed="$$failed $$target"; done; \
 [ -z "$$failed" ] || { echo "failed:$$failed"; exit 1; }
 endef
 
-# Compiler, tests and CLIs live for seconds: collecting garbage seldom spares CPU time.
+# Compiler, tests and CLIs are short-lived, so less garbage collection saves CPU time.
 unit acc: export GOGC ?= 400
 
-# Many wait for the lab or a clock most of their time: eight at once keep a core busy.
+# Many tests mostly wait for the lab or a timer, so eight run at once.
 .PHONY: unit
 unit: ## Run the tests that need no CLI
 	TF_ACC= go test -timeout $(TIMEOUT) -parallel 8 $(TESTFLAGS) $(PKG)
 
 .PHONY: cover
-cover: ## Measure what the tests without a CLI run of each package, and fail below the thresholds
+cover: ## Measure test coverage without a CLI, and fail below the thresholds
 	scripts/cover.sh
 
-# The packages that have acceptance tests: the others would be built in vain.
+# Only packages with acceptance tests are built.
 ACC_PKG = $(if $(filter ./...,$(PKG)),$(sort $(dir $(shell find . -name '*_test.go' -exec grep -l '^func TestAcc' {} +))),$(PKG))
 
 # A test waits for the lab half of its time: four at once keep two cores busy.
@@ -68,23 +68,23 @@ acc: ## Run the acceptance tests with a real CLI, on the lab or on PROXMOX_ENDPO
 acc-short: ## Run the acceptance tests without the long ones
 	$(MAKE) --no-print-directory acc TESTFLAGS='-short $(TESTFLAGS)'
 
-# CHAOS_SECONDS is how long the random part goes on for each version of PVE,
-# CHAOS_SEED repeats what one run has drawn. One that fails writes what it went
-# through, and the requests of its last round, to a file that it names.
+# CHAOS_SECONDS is the duration of the random part for each version of PVE, and
+# CHAOS_SEED reproduces a run. A failed run writes its steps and the requests of
+# its last round to a file, and prints the file's name.
 CHAOS_SECONDS ?= 90
 
 .PHONY: chaos
-chaos: ## Run all tests of faults and kills, then everything at once under random ones
+chaos: ## Run all fault and kill tests, then a mixed configuration under random faults
 	TF_ACC=1 scripts/with-cli.sh go test -count=1 -timeout 20m -parallel 4 -run '(?i:kill|lost|interrupt|crash|broken)|Fault|_faults' $(TESTFLAGS) $(PKG)
 	TF_ACC=1 CHAOS_SECONDS=$(CHAOS_SECONDS) scripts/with-cli.sh go test -count=1 -timeout 15m -v ./internal/chaos
 
 .PHONY: real
 real: ## Run the acceptance tests, then storm, on the node or cluster of PROXMOX_ENDPOINT
-	@[ -n "$$PROXMOX_ENDPOINT" ] || { echo "PROXMOX_ENDPOINT names no node: see Tests in CONTRIBUTING.md"; exit 1; }
+	@[ -n "$$PROXMOX_ENDPOINT" ] || { echo "PROXMOX_ENDPOINT is not set: see Tests in CONTRIBUTING.md"; exit 1; }
 	$(call each,acc storm)
 
-# REAL_CHAOS is how many seconds it goes on. With REAL_NODES=3 nodes of a cluster die,
-# are cut off and freeze meanwhile, by commands that CONTRIBUTING.md tells.
+# REAL_CHAOS is the duration in seconds. With REAL_NODES=3, nodes of a cluster are also
+# powered off, disconnected and frozen, by the commands that CONTRIBUTING.md describes.
 REAL_CHAOS ?= 300
 REAL_NODES ?= 1
 
@@ -103,15 +103,15 @@ lifecycle-test: build ## The same, then create, change and destroy a VM there, a
 RACE_PKG ?= ./pvelab/... $(addprefix ./internal/,proxmox/... lifecycle fencing tfbase/... engine/... server/... seedconfig actions/...)
 
 .PHONY: race
-race: ## Run the unit tests of all that works concurrently under the race detector (needs cgo)
+race: ## Run the unit tests of the concurrent packages under the race detector (needs cgo)
 	TF_ACC= go test -race -short -timeout $(TIMEOUT) $(TESTFLAGS) $(RACE_PKG)
 
 .PHONY: lint
-lint: ## Check style and the import arrows
+lint: ## Check style and the layering of imports
 	$(TOOL) golangci-lint run --allow-serial-runners
 
 .PHONY: vuln
-vuln: ## Check for known vulnerabilities in the code that is called (asks Go's database of them)
+vuln: ## Check for known vulnerabilities in the code that is called (queries the Go vulnerability database)
 	go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
 
 .PHONY: size
@@ -128,7 +128,7 @@ docs: ## Generate docs/ from schema, templates/ and examples/ (no CLI is needed)
 	scripts/docs.sh
 
 .PHONY: docs-check
-docs-check: ## Fail when docs/ is not what would be generated
+docs-check: ## Fail if docs/ is out of date
 	@rm -rf bin/docs
 	scripts/docs.sh bin/docs
 	diff -ru docs bin/docs
@@ -137,11 +137,11 @@ docs-check: ## Fail when docs/ is not what would be generated
 BENCH ?= .
 
 .PHONY: bench
-bench: ## Measure calls, bytes and times beside a bare loop (VMS=100 for one number)
+bench: ## Measure calls, bytes and times against a bare loop (VMS=100 for one size)
 	scripts/with-cli.sh go test -timeout $(TIMEOUT) -bench '$(BENCH)' -benchtime 1x ./internal/bench
 
 .PHONY: release-snapshot
-release-snapshot: ## Make a whole release in dist/, signed with a throwaway key, and publish nothing
+release-snapshot: ## Build a complete release in dist/, signed with a throwaway key, and publish nothing
 	scripts/release-snapshot.sh
 
 .PHONY: add-release
@@ -149,5 +149,5 @@ add-release: ## Record a release for the test of releases (REV=v1.0.0; needs Ter
 	scripts/add-release.sh $(REV)
 
 .PHONY: clean
-clean: ## Remove what was built here
+clean: ## Remove build results
 	rm -rf bin dist

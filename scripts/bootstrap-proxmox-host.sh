@@ -3,29 +3,28 @@
 # the privileges that are needed, a storage for cloud-init seeds, a user with an
 # API token, a certificate with all names of the node, and a template.
 #
-# Run it on the node, as root. It may be run again at any time: what is as it
-# should be is left alone, and every change is printed.
+# Run it on the node, as root. It is idempotent, and prints every change.
 #
 #   bootstrap-proxmox-host.sh [--dry-run] [--env] STEP...
 #
-# Steps: role, seed, token, cert, template; all is these five; uninstall removes
-# what they made, and says what else it leaves alone. What is made carries a mark
-# in its comment; roles and storages have none and are listed in
-# /etc/pve/priv/terraform-bootstrap/made. --dry-run prints the changes and makes
-# none. --env writes the token to ./proxmox.env instead of ./proxmox.auto.tfvars.
+# Steps: role, seed, token, cert, template, or all for these five. uninstall removes
+# what they created, and nothing else. Created objects have a marker in their comment;
+# roles and storages have no comment and are listed in
+# /etc/pve/priv/terraform-bootstrap/made. --dry-run only prints the changes.
+# --env writes the token to ./proxmox.env instead of ./proxmox.auto.tfvars.
 #
 # Settings, from the environment:
-#   POOL=terraform                  holds the guests and reserved ids
-#   VMID_RANGE=20000-20999          the ids of the guests
+#   POOL=terraform                  the pool for guests and VMID reservations
+#   VMID_RANGE=20000-20999          the VMIDs that the provider manages
 #   STORAGES="local-lvm"            storages for disks, the first is the default
 #   BRIDGE=vmbr0
 #   SEED_STORAGE=terraform-seeds    SEED_PATH=/var/lib/terraform-seeds
 #   PVE_USER=terraform@pve          TOKEN=provider
-#   FORCE_TOKEN=true                issues the token anew
-#   ROLE_PREFIX=Terraform           of the roles Guests, Seeds and View
-#   EXTRA_SAN_DNS="pve.example.com" further names for the certificate
-#   FORCE_CERT=true                 replaces a certificate of others, such as ACME's
-#   ENDPOINT=https://<fqdn>:8006    written to the file with the token
+#   FORCE_TOKEN=true                recreates the token, with a new secret
+#   ROLE_PREFIX=Terraform           the prefix of the roles Guests, Seeds and View
+#   EXTRA_SAN_DNS="pve.example.com" additional names for the certificate
+#   FORCE_CERT=true                 replaces an existing custom or ACME certificate
+#   ENDPOINT=https://<fqdn>:8006    the endpoint written to the credentials file
 #   TEMPLATE_VMID=9000              TEMPLATE_NAME=debian-13
 #   IMAGE_URL=https://…             with a SHA512SUMS file beside it
 #   IMAGE=                          a file or volume to use instead of IMAGE_URL
@@ -56,13 +55,13 @@ SEED_ROLE=${ROLE_PREFIX}Seeds
 VIEW_ROLE=${ROLE_PREFIX}View
 TOKEN_ID="$PVE_USER!$TOKEN"
 STORAGE=${STORAGES%% *}
-# MARK tells what this script made, so that it removes nothing else.
+# MARK identifies what this script created, so that it removes nothing else.
 MARK=terraform-bootstrap
 RECORDS=$PVE_DIR/priv/$MARK
-# CERT is the node's own certificate; its key lies beside it.
+# CERT is the node's custom certificate, without the extension .pem or .key.
 CERT=$PVE_DIR/nodes/$NODE/pveproxy-ssl
 
-# Privileges on the pool and so on its guests. The agent's are called otherwise
+# Privileges on the pool and so on its guests. The agent's have another name
 # before Proxmox VE 9.
 GUEST_PRIVS="Pool.Allocate Pool.Audit VM.Allocate VM.Audit VM.Config.CDROM VM.Config.CPU VM.Config.Cloudinit
 VM.Config.Disk VM.Config.HWType VM.Config.Memory VM.Config.Network VM.Config.Options VM.PowerMgmt"
@@ -88,20 +87,19 @@ change() {
 	[ -n "$dry_run" ] || "$@"
 }
 
-# check_settings refuses what would say more than a value: settings go into the files
-# with the token, which a shell and Terraform read.
+# check_settings rejects special characters: settings are written to the credentials
+# file, which a shell or Terraform evaluates.
 check_settings() {
 	for setting in "$POOL" "$VMID_RANGE" "$STORAGES" "$BRIDGE" "$SEED_STORAGE" "$SEED_PATH" "$PVE_USER" "$TOKEN" "$ROLE_PREFIX" \
 		"$EXTRA_SAN_DNS" "${ENDPOINT:-}" "$TEMPLATE_VMID" "$TEMPLATE_NAME" "$IMAGE_URL" "$IMAGE" "$NODE"; do
 		case $setting in
-		*[!][A-Za-z0-9\ .,:/@_~%+=-]* | -*) die "a setting may not be '$setting'" ;;
+		*[!][A-Za-z0-9\ .,:/@_~%+=-]* | -*) die "invalid setting '$setting': use only letters, digits, spaces and [].,:/@_~%+=-, and no leading -" ;;
 		esac
 	done
 }
 
-# place FILE MODE writes its input as a new file of this folder. It takes the place of
-# what stood there, a link too, once it is complete, and is never open to others before
-# it has its mode.
+# place FILE MODE writes its input to a file in the current directory. It atomically
+# replaces an existing file or symlink, and is private until it has its mode.
 place() {
 	fresh=$(mktemp "./$1.XXXXXX")
 	cat >"$fresh"
@@ -109,7 +107,7 @@ place() {
 	mv -fT "$fresh" "$1"
 }
 
-# make_work makes a folder for what is needed for a moment only.
+# make_work creates the temporary directory.
 make_work() {
 	[ -z "$work" ] || return 0
 	work=$(mktemp -d)
@@ -129,7 +127,7 @@ guest_privs() {
 	esac | tr '\n' ' '
 }
 
-# note WHAT NAME notes that this script made what has no comment to be marked.
+# note WHAT NAME records that this script created an object that has no comment.
 note() {
 	[ -z "$dry_run" ] || return 0
 	mkdir -p "$RECORDS"
@@ -138,17 +136,17 @@ note() {
 
 noted() { [ -f "$RECORDS/made" ] && grep -qxF "$*" "$RECORDS/made"; }
 
-# forget WHAT NAME takes back a note: another one of that name is not this
-# script's.
+# forget WHAT NAME removes the record, so that a later object of that name is
+# not treated as this script's.
 forget() {
 	[ -z "$dry_run" ] || return 0
 	grep -vxF "$*" "$RECORDS/made" >"$RECORDS/made.new" || true
 	mv "$RECORDS/made.new" "$RECORDS/made"
 }
 
-leave() { say "$* is left alone: this script did not make it"; }
+leave() { say "$* is left alone: this script did not create it"; }
 
-# words prints its input as sorted words, one a line.
+# words prints its input as sorted words, one per line.
 words() { tr -s '[:space:]' '[\n*]' | sed '/^$/d' | sort; }
 
 # ensure_role NAME PRIVS
@@ -161,7 +159,7 @@ ensure_role() {
 	fi
 	held=$(printf '%s' "$held" | tr -d '{}" ' | tr ',' '\n' | sed 's/:.*//' | words)
 	[ "$held" != "$wanted" ] || return 0
-	noted role "$1" || die "the role $1 is there, holds other privileges, and is not of this script: choose another ROLE_PREFIX"
+	noted role "$1" || die "the role $1 exists with other privileges, and was not created by this script: choose another ROLE_PREFIX"
 	change pveum role modify "$1" --privs "$(printf '%s' "$wanted" | tr '\n' ' ')"
 }
 
@@ -173,7 +171,7 @@ granted() {
 }
 
 # ensure_acl PATH ROLE PROPAGATE grants a role to the user and to the token: a
-# token with privilege separation holds what both hold.
+# token with privilege separation has only the privileges that both have.
 ensure_acl() {
 	granted user "$PVE_USER" "$1" "$2" "$3" ||
 		change pveum acl modify "$1" --users "$PVE_USER" --roles "$2" --propagate "$3"
@@ -188,8 +186,8 @@ step_role() {
 	exists /pools --poolid "$POOL" || change pveum pool add "$POOL" --comment "Guests and reserved guest ids of Terraform ($MARK)"
 }
 
-# A storage of its own for seeds: to delete an ISO image takes
-# Datastore.Allocate, which on any other storage allows to delete backups,
+# Seeds get their own storage: deleting an ISO image needs
+# Datastore.Allocate, which on any other storage would allow deleting backups,
 # templates and disks as well.
 step_seed() {
 	exists "/storage/$SEED_STORAGE" && return
@@ -210,26 +208,26 @@ step_token() {
 	done
 	ensure_acl "/storage/$SEED_STORAGE" "$SEED_ROLE" 0
 	ensure_acl "/sdn/zones/localnetwork/$BRIDGE" PVESDNUser 1
-	# Which cluster it is, and the nodes' clocks and versions.
+	# For the cluster's name, and the nodes' clocks and versions.
 	ensure_acl / "$VIEW_ROLE" 0
 	ensure_acl /nodes "$VIEW_ROLE" 1
 }
 
-# The secret of a token is shown once: a token that is there is left alone.
+# The secret of a token is shown only once, so an existing token is left alone.
 issue_token() {
 	file=proxmox.auto.tfvars
 	[ "$output" = tfvars ] || file=proxmox.env
 	if token=$(get "/access/users/$PVE_USER/token/$TOKEN"); then
 		if [ "$FORCE_TOKEN" != true ]; then
-			say "the token $TOKEN_ID is there; its secret cannot be read again (FORCE_TOKEN=true issues it anew)"
+			say "the token $TOKEN_ID already exists; its secret cannot be read again (FORCE_TOKEN=true recreates it)"
 			return
 		fi
 		case $token in
 		*"$MARK"*) ;;
-		*) die "the token $TOKEN_ID is not of this script and stays: choose another TOKEN, or remove it by hand" ;;
+		*) die "the token $TOKEN_ID was not created by this script and is left alone: choose another TOKEN, or remove it manually" ;;
 		esac
 	fi
-	[ ! -e "$file" ] && [ ! -L "$file" ] || written "$file" || die "./$file is not of this script and stays: move it away, or work in another folder"
+	[ ! -e "$file" ] && [ ! -L "$file" ] || written "$file" || die "./$file was not created by this script and is left alone: move it, or run the script in another directory"
 	if [ -n "$token" ]; then
 		change pveum user token remove "$PVE_USER" "$TOKEN"
 	fi
@@ -237,7 +235,7 @@ issue_token() {
 	[ -z "$dry_run" ] || return 0
 	answer=$(pveum user token add "$PVE_USER" "$TOKEN" --privsep 1 --comment "$MARK" --output-format json)
 	secret=$(printf '%s' "$answer" | tr -d '\n' | sed -n 's/.*"value" *: *"\([0-9a-fA-F-]*\)".*/\1/p')
-	[ -n "$secret" ] || die "pveum did not tell the token's secret"
+	[ -n "$secret" ] || die "pveum did not return the token's secret"
 	write_credentials "$secret"
 }
 
@@ -281,7 +279,7 @@ EOF
 	fi
 }
 
-# names lists what clients may call the node.
+# names prints the host names that clients may use for the node.
 names() {
 	{
 		hostname -s
@@ -292,8 +290,8 @@ names() {
 
 addresses() { hostname -I 2>/dev/null | words | uniq; }
 
-# covered reports whether the node's own certificate is good for all names, and
-# for a month.
+# covered reports whether the node's custom certificate covers all names and addresses,
+# and is valid for another month.
 covered() {
 	[ -f "$CERT.pem" ] && openssl x509 -in "$CERT.pem" -noout -checkend 2592000 >/dev/null || return 1
 	for name in $(names); do
@@ -304,18 +302,17 @@ covered() {
 	done
 }
 
-# foreign_cert reports whether the node has a certificate of others, such as ACME
-# or an own CA.
+# foreign_cert reports whether the node has a certificate from another source,
+# such as ACME or a private CA.
 foreign_cert() {
 	[ -f "$CERT.pem" ] && ! openssl x509 -in "$CERT.pem" -noout -subject 2>/dev/null | grep -qF "$MARK"
 }
 
-# save_cert copies a certificate of others, with its key, to where only root
-# reads.
+# save_cert backs up such a certificate with its key, readable only by root.
 save_cert() {
-	[ "$FORCE_CERT" = true ] || die "$CERT.pem is not of this script and stays: it lacks a name of the node, or has less than a month left.
-Renew it where it is from (ACME: pvenode acme cert renew), or connect by a name that it has and leave out the step cert.
-FORCE_CERT=true replaces it, after a copy to $RECORDS; take the node's ACME domains away first, or PVE renews over it."
+	[ "$FORCE_CERT" = true ] || die "$CERT.pem lacks a name of the node, or expires within a month. It was not created by this script and is left alone.
+Renew it (ACME: pvenode acme cert renew), or connect by one of its names and skip the step cert.
+FORCE_CERT=true replaces it, after a backup to $RECORDS; remove the node's ACME domains first, or the next renewal overwrites it."
 	saved=$RECORDS/$NODE-$(date -u +%Y%m%dT%H%M%SZ)
 	say "+ copy $CERT.pem and its key to $saved.pem and .key"
 	[ -z "$dry_run" ] || return 0
@@ -351,8 +348,7 @@ step_cert() {
 	change pvenode cert set "$work/cert.pem" "$work/key.pem" --force 1 --restart 1
 }
 
-# fetch_image downloads the cloud image and checks it against the sums beside
-# it.
+# fetch_image downloads the cloud image and verifies it with the SHA512SUMS next to it.
 fetch_image() {
 	name=${IMAGE_URL##*/}
 	IMAGE=$1/$name
@@ -360,7 +356,7 @@ fetch_image() {
 	[ -z "$dry_run" ] || return 0
 	curl -fsSL --proto '=https' -o "$IMAGE" "$IMAGE_URL"
 	curl -fsSL --proto '=https' -o "$1/SHA512SUMS" "${IMAGE_URL%/*}/SHA512SUMS"
-	(cd "$1" && awk -v name="$name" '$2 == name || $2 == "*" name' SHA512SUMS | sha512sum -c - >/dev/null) || die "the image is not the one of $IMAGE_URL"
+	(cd "$1" && awk -v name="$name" '$2 == name || $2 == "*" name' SHA512SUMS | sha512sum -c - >/dev/null) || die "checksum mismatch: the download of $IMAGE_URL does not match its SHA512SUMS"
 }
 
 template_config() { get "/nodes/$NODE/qemu/$TEMPLATE_VMID/config"; }
@@ -370,7 +366,7 @@ step_template() {
 		case $config in
 		*'"template":1'* | *'"template":"1"'*) return ;;
 		*"$MARK"*) ;; # An earlier run was interrupted.
-		*) die "guest $TEMPLATE_VMID is there and is no template of this script: choose another TEMPLATE_VMID" ;;
+		*) die "guest $TEMPLATE_VMID already exists and is not a template: choose another TEMPLATE_VMID" ;;
 		esac
 	else
 		make_template
@@ -410,7 +406,7 @@ step_uninstall() {
 	uninstall_files
 }
 
-# uninstall_files removes what was written into this folder.
+# uninstall_files removes the files written to the current directory.
 uninstall_files() {
 	for file in proxmox.auto.tfvars proxmox.env; do
 		[ -f "$file" ] || continue
@@ -425,7 +421,7 @@ uninstall_files() {
 	fi
 }
 
-# uninstall_user removes the token, and the user unless it has tokens of others.
+# uninstall_user removes the token, and the user unless it has other tokens.
 uninstall_user() {
 	user=$(get "/access/users/$PVE_USER") || return 0
 	mine=
@@ -438,7 +434,7 @@ uninstall_user() {
 		*) leave "the token $TOKEN_ID" ;;
 		esac
 	fi
-	# A token's comment is the mark without parentheses.
+	# A token's comment is the marker without parentheses.
 	case $user in
 	*"($MARK)"*) ;;
 	*)
@@ -447,16 +443,16 @@ uninstall_user() {
 		;;
 	esac
 	if tokens "$PVE_USER" | grep -qvxF "$mine"; then
-		say "the user $PVE_USER has other tokens and stays"
+		say "the user $PVE_USER has other tokens and is left alone"
 		return
 	fi
 	change pveum user delete "$PVE_USER"
 }
 
-# tokens prints the names of a user's tokens, one a line.
+# tokens prints the names of a user's tokens, one per line.
 tokens() { get "/access/users/$1/token" | tr -d ' \n' | tr ',{}' '[\n*]' | sed -n 's/^"tokenid":"\(.*\)"$/\1/p'; }
 
-# uninstall_noted WHAT NAME PATH COMMAND... removes what was noted.
+# uninstall_noted WHAT NAME PATH COMMAND... removes a recorded object.
 uninstall_noted() {
 	what=$1 name=$2 path=$3
 	shift 3
@@ -470,7 +466,7 @@ uninstall_noted() {
 	[ "$what" = role ] || say "the images in $SEED_PATH are left where they are"
 }
 
-# uninstall_pool removes the reserved ids and the pool, unless it has guests.
+# uninstall_pool removes the VMID reservations and the pool, unless it has guests.
 uninstall_pool() {
 	pool=$(get /pools --poolid "$POOL") || return 0
 	case $pool in
@@ -482,7 +478,7 @@ uninstall_pool() {
 	esac
 	pools=$(get /pools | tr -d ' \n' | tr ',{}' '[\n*]' | sed -n 's/^"poolid":"\(.*\)"$/\1/p')
 	for pool in $(printf '%s\n' "$pools" | grep "^$POOL/id-" || true) "$POOL"; do
-		change pveum pool delete "$pool" || say "the pool $pool is not empty and stays"
+		change pveum pool delete "$pool" || say "the pool $pool is not empty and is left alone"
 	done
 }
 

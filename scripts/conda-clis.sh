@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs pinned Terraform and OpenTofu from conda-forge with micromamba, once per user, and
-# prints the folder that holds them. The matrix in .github/workflows/test.yml has the same versions.
+# prints their directory. The matrix in .github/workflows/test.yml has the same versions.
 set -eu
 
 terraform=1.15.5
@@ -8,7 +8,7 @@ opentofu=1.11.5
 
 prefix=${XDG_CACHE_HOME:-$HOME/.cache}/terraform-provider-proxmox/terraform-$terraform-opentofu-$opentofu
 if [ ! -e "$prefix/installed" ]; then
-	rm -rf "$prefix" # What an interrupted installation left.
+	rm -rf "$prefix" # Left over from an interrupted installation.
 	micromamba create --yes --quiet --prefix "$prefix" --override-channels --channel conda-forge \
 		"terraform==$terraform" "opentofu==$opentofu" >&2
 	touch "$prefix/installed"

@@ -1,9 +1,8 @@
 #!/bin/sh
-# Measures how much of its statements the tests without a CLI run, package by
-# package, and fails where that is less than it has to be: 90 % of the client and of
-# what is done with it, by their own tests, and 80 % of whatever is made of them. The
-# profiles stay in bin/cover: go tool cover -html=bin/cover/kinds.out shows what never
-# ran.
+# Measures each package's statement coverage by the tests that need no CLI. It fails
+# below 90 % for the client, lifecycle, fencing and privileges, by their own tests, and
+# below 80 % for the packages built on them. The profiles stay in bin/cover:
+# go tool cover -html=bin/cover/kinds.out shows the uncovered lines.
 set -eu
 
 module=$(go list -m)
@@ -22,9 +21,9 @@ run() {
 }
 
 mkdir -p "$profiles"
-# shellcheck disable=SC2086 # These are words.
+# shellcheck disable=SC2086 # Word splitting is intended.
 run client "$client" $client
-# shellcheck disable=SC2086 # These are words.
+# shellcheck disable=SC2086 # Word splitting is intended.
 run kinds "$kinds" $kinds ./internal/provider
 
 # A line is file:block statements times, once for each package whose tests may run

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Writes the CLI configuration with which Terraform and OpenTofu use the provider
-# that `make install` put into Go's bin folder, and says how to use it.
+# that `make install` put into Go's bin directory, and prints how to use it.
 set -eu
 
 cd "$(dirname -- "$0")/.."

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs the provider from the zips of a release, as a filesystem mirror, and
-# has the CLI start it: a wrong name of a zip or of what is in it shows here.
+# lets the CLI start it. That catches a wrong name of a zip or of the binary in it.
 # Usage: scripts/with-cli.sh scripts/install-release.sh DIST
 set -eu
 
@@ -21,7 +21,7 @@ provider_installation {
 EOF
 export TF_CLI_CONFIG_FILE="$work/cli.rc"
 
-# Without a version the CLI leaves out prereleases, which snapshots are.
+# Without a version the CLI ignores prereleases, such as snapshots.
 zip=$(basename "$(echo "$mirror"/*_linux_amd64.zip)")
 version=${zip#terraform-provider-proxmox_}
 cat >"$work/main.tf" <<EOF

@@ -1,7 +1,7 @@
 #!/bin/sh
-# Makes a release in dist/ without publishing it, and checks what it made. The
-# checksums are signed with a key that is thrown away; where there is no gpg they
-# are not signed. The key is RSA, as the Terraform Registry takes no other kind.
+# Builds a release in dist/ without publishing it, and checks it. The checksums are
+# signed with a throwaway key, or not at all without gpg. The key is RSA, because the
+# Terraform Registry accepts no other type.
 set -eu
 
 cd "$(dirname "$0")/.."
@@ -16,7 +16,7 @@ if command -v gpg >/dev/null; then
 	GPG_FINGERPRINT=$(gpg --batch --quiet --list-keys --with-colons | awk -F: '/^fpr/ { print $10; exit }')
 	export GPG_FINGERPRINT
 else
-	echo "There is no gpg: the checksums are not signed." >&2
+	echo "gpg is not installed: the checksums are not signed." >&2
 	skip=$skip,sign
 fi
 

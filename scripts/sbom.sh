@@ -8,6 +8,6 @@ case $2 in
 /*) document=$2 ;;
 *) document=dist/$2 ;;
 esac
-# As the release builds it.
+# The same settings as in the release build.
 export CGO_ENABLED=0
 exec go tool -modfile=tools/release/go.mod cyclonedx-gomod app -json -licenses -std -main "$1" -output "$document" .

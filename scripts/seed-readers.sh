@@ -1,7 +1,7 @@
 #!/bin/sh
-# Installs what the tests of seeds read images with beside code of ours: xorriso,
-# isoinfo and cloud-init itself, from Debian's packages. Where that cannot be, it
-# says why and succeeds: the tests that miss them are skipped, and say so.
+# Installs the independent tools with which tests read seed images: xorriso, isoinfo
+# and cloud-init, from Debian's packages. If that is not possible, it prints why and
+# succeeds, and the tests that need them are skipped.
 set -eu
 
 missing() {
@@ -20,7 +20,7 @@ command -v apt-get >/dev/null || give_up "there is no apt-get"
 sudo=
 [ "$(id -u)" = 0 ] || sudo="sudo -n"
 $sudo true 2>/dev/null || give_up "neither root nor sudo without a password"
-# shellcheck disable=SC2086 # It is no word or two.
+# shellcheck disable=SC2086 # Word splitting is intended.
 install() { timeout 300 $sudo env DEBIAN_FRONTEND=noninteractive apt-get -qq -y -o Acquire::Retries=1 "$@" >/dev/null; }
 install update || give_up "the package lists cannot be read"
 install install --no-install-recommends xorriso genisoimage cloud-init || give_up "the packages cannot be installed"

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Prints how large the Go code of a commit (HEAD) is, without its tests.
+# Prints the size of the Go code of a commit (default HEAD), without tests.
 set -eu
 
 git grep -c '' "${1:-HEAD}" -- '*.go' ':!*_test.go' | awk -F: '

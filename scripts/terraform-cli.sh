@@ -1,6 +1,6 @@
 #!/bin/sh
-# Prints the path of the Terraform or OpenTofu binary that tests, the demo and
-# the documentation use. The first of these that exists:
+# Prints the path of the Terraform or OpenTofu binary that tests and the demo
+# use. The first of these that exists:
 #
 #   1. $TF_CLI, a path or a name ("terraform", "tofu")
 #   2. terraform on PATH
@@ -42,8 +42,8 @@ case $choice in
 '') on_path terraform || on_path tofu || built_tofu ;;
 tofu) on_path tofu || built_tofu ;;
 */*)
-	[ -x "$choice" ] || { echo "TF_CLI: $choice is no program." >&2 && exit 1; }
+	[ -x "$choice" ] || { echo "TF_CLI: $choice is not executable." >&2 && exit 1; }
 	absolute "$choice"
 	;;
-*) on_path "$choice" || { echo "TF_CLI: there is no $choice on PATH." >&2 && exit 1; } ;;
+*) on_path "$choice" || { echo "TF_CLI: $choice was not found on PATH." >&2 && exit 1; } ;;
 esac

@@ -1,7 +1,7 @@
 name: chaos
 
-# What takes too long for each change: all tests of faults and kills, then a mixed
-# configuration under random ones. A failure prints the seed that repeats it.
+# Too slow to run for each change: all fault and kill tests, then a mixed
+# configuration under random faults. A failure prints the seed that reproduces it.
 on:
   schedule:
     - cron: "41 3 * * 6"

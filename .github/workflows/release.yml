@@ -1,7 +1,7 @@
 name: release
 
-# Three jobs, so that what is built from modules and actions of others never sees the
-# signing key, and what may write to the repository runs nothing but gpg and gh.
+# Three jobs, so that third-party modules and actions never see the signing key, and
+# the job that may write to the repository runs nothing but gpg and gh.
 on:
   push:
     tags: ["v*"]
@@ -59,8 +59,8 @@ jobs:
             *.zip
             *.tar.gz
 
-  # The environment holds the key, and waits for somebody's consent where the
-  # repository's settings ask for it. CONTRIBUTING.md tells which kind of key it is.
+  # The environment holds the key, and waits for approval if the repository's
+  # settings require it. CONTRIBUTING.md describes the key.
   publish:
     needs: attest
     runs-on: ubuntu-latest

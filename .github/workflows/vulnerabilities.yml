@@ -1,6 +1,6 @@
 name: vulnerabilities
 
-# Also once a week: a weakness may become known while nothing changes here.
+# Also once a week: a vulnerability may be published while nothing changes here.
 on:
   pull_request:
   schedule:
