@@ -101,10 +101,10 @@ func (k *Kind) knownFact(ctx context.Context, client *proxmox.Client, d settings
 // isTaken reports whether the object that a document would create already exists. A plan may use
 // cached lists.
 func (k *Kind) isTaken(ctx context.Context, client *proxmox.Client, d settings.Document, planning bool) (bool, error) {
-	if k.PutOnly && k.Guests != nil && lifecycle.IsACLRestored(client, k.Guests(d)...) {
+	if k.Updates == PutOnly && k.Guests != nil && lifecycle.IsACLRestored(client, k.Guests(d)...) {
 		return false, nil // This run restored the entry itself.
 	}
-	if k.PutOnly {
+	if k.Updates == PutOnly {
 		if known, err := k.knownFact(ctx, client, d); known == nil {
 			return false, err
 		}
@@ -116,7 +116,7 @@ func (k *Kind) isTaken(ctx context.Context, client *proxmox.Client, d settings.D
 // findToDelete reads an object right before its deletion. Only a node with quorum can report it as
 // gone.
 func (k *Kind) findToDelete(ctx context.Context, client *proxmox.Client, state settings.Document) (found proxmox.Object, there bool, err error) {
-	if k.PutOnly {
+	if k.Updates == PutOnly {
 		var unread diag.Diagnostics
 		if known, _ := k.knownFact(ctx, client, state); known != nil && len(k.changedSince(state, k.read(state, known, false, &unread))) == 0 {
 			return known, true, nil
@@ -130,7 +130,7 @@ func (k *Kind) findToDelete(ctx context.Context, client *proxmox.Client, state s
 // only until it has passed once.
 func (k *Kind) mayChange(ctx context.Context, c *Change, object settings.Document) bool {
 	use := k.use(object)
-	if !k.PutOnly && k.Lookup != ItemOnChange || k.Scopes != nil {
+	if k.Updates != PutOnly && k.Lookup != ItemOnChange || k.Scopes != nil {
 		return use.Check(ctx, c.Client, c.Diags)
 	}
 	passed, err := proxmox.Remember(ctx, c.Client.View, "privileges", func(context.Context) (*sync.Map, error) { return &sync.Map{}, nil })

@@ -6,7 +6,6 @@ package objects
 
 import (
 	"context"
-	"maps"
 	"net/url"
 	"regexp"
 	"slices"
@@ -16,88 +15,70 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// Kind describes one kind of object. Only Name, Noun, Doc, ID, Settings and its paths are
-// required; a nil function does nothing.
+// Kind describes one type of object. Only Name, Noun, Doc, ID, Settings and the paths are
+// required; a nil function does nothing. What concerns a single key is in that key's row.
 //
-// An object is identified by its name alone: PVE shows comments in lists, where people would
-// read a marker. An existing object is taken over only by an import, and none is deleted that
-// has changed since it was last read.
+// An object is identified by its name alone. It has no marker, because PVE shows comments in its
+// lists. An existing object is taken over only by an import, and none is deleted that has changed
+// since it was last read.
 type Kind struct {
 	// Name is the resource type without the provider's prefix: "pool".
 	Name string
-	// Noun is what messages call one, before its id: "pool", "certificate of node".
+	// Noun precedes the id in messages: "pool", "certificate of node".
 	Noun string
-	// Plural is the data source that lists all, without the prefix: "pools"; "" is none.
+	// Plural optionally names a data source that lists all objects, without the prefix: "pools".
 	Plural string
 	Doc    string
 	// ID is the import id, with attributes in braces: "{user_id}!{name}".
 	ID string
-	// Settings are the attributes. Those of the ID are required and fixed.
+	// Settings are the attributes. Those in the ID are required and force replacement.
 	Settings settings.Group
-	// Types are the groups of Settings that exclude each other, such as "nfs" and "cifs" of a
-	// storage. PVE's key for it is "type".
+	// Types are the mutually exclusive groups of Settings, such as "nfs" and "cifs" of a storage.
+	// PVE's key for the choice is "type".
 	Types []string
-	// Versions are those of PVE that have such objects.
+	// Versions are the PVE versions that have such objects.
 	Versions Versions
-	// Scopes names, for each kind of [privileges.Scope], the attribute that holds the object on
-	// which privileges are needed. The privileges are the capability of the kind's Name.
+	// Scopes maps each kind of [privileges.Scope] to the attribute that names the object on which
+	// privileges are needed. The privileges are the capability with the kind's Name.
 	Scopes map[string]string
+	// Guests returns the sorted VMIDs of the guests with which PVE deletes the object, or a part of
+	// it. The object is restored when one of them is replaced.
+	Guests func(settings.Document) []int
 
-	// Where the objects are: at List and Item, in Sections, or behind Calls.
+	// The API: List and Item, or Sections, or Calls.
 
-	// List is the path of all, and Item that of one.
+	// List is the path of all objects, and Item that of one.
 	List, Item proxmox.ObjectPath
-	// CreatePath is where one is created, if not at List.
+	// CreatePath is where an object is created. It defaults to List.
 	CreatePath proxmox.ObjectPath
-	// In is the path of the parent object. Without the parent, PVE denies access to Item.
-	In proxmox.ObjectPath
 	// Query makes the list return all attributes.
 	Query url.Values
-	// Lookup says when Item is read instead of List.
+	// Lookup selects when Item is read instead of List.
 	Lookup Lookup
-	// Sections are where an object is that always exists, such as the options of the cluster.
-	// Only its configured attributes are read and changed.
+	// Updates selects how PVE takes changes.
+	Updates UpdateStyle
+	// Parent is set for objects that PVE lists inside another object.
+	Parent *Parent
+	// Sections are the paths of an object that always exists, such as the cluster's options. Only
+	// its configured attributes are read and changed.
 	Sections []Section
 	// Calls replace the standard requests.
 	Calls *Calls
-
-	// How PVE takes changes.
-
-	// PutOnly objects are entries without a path of their own: PUT adds one, and removes it with delete=1.
-	PutOnly bool
-	// UnsetByEmpty objects have no parameter "delete": an empty value unsets a key.
-	UnsetByEmpty bool
-	// HasDigest objects send their digest with an update, so that no concurrent change is lost.
-	HasDigest bool
-	// Always are keys that PVE requires in every update.
-	Always []string
-	// RepeatedKeys are sent once for each line of their value.
-	RepeatedKeys []string
-	// Tasks are the types of tasks that changes run in. After a lost response they are awaited
+	// Tasks are the types of the tasks that changes run in. After a lost response they are awaited
 	// before the object is read.
 	Tasks []string
-	// ShrinkingSets are attributes from which PVE removes what is deleted, maybe in the same run:
-	// groups from their users, guests from their rules.
-	ShrinkingSets []string
-	// Guests returns the sorted ids of the guests with which PVE deletes the object, or a part of
-	// it. It is restored when one of them is replaced.
-	Guests func(settings.Document) []int
 
 	// Reading.
 
-	// Parts returns the objects in an entry of the list, such as the tokens of a user, in place of Decode.
-	Parts func(proxmox.Object) []proxmox.Object
-	// Decode turns an object of a response into the keys of the Settings.
+	// Decode converts an object of a response to the keys of the Settings.
 	Decode func(proxmox.Object)
-	// Reconcile corrects what was found by what is known of the object, where a response is
-	// incomplete or ambiguous.
+	// Reconcile completes an incomplete or ambiguous response from the known state or plan.
 	Reconcile func(known settings.Document, found proxmox.Object)
-	// HideInQuery reports whether `terraform query` leaves an object out.
+	// HideInQuery reports whether `terraform query` omits an object.
 	HideInQuery func(proxmox.Object) bool
-	// Inspect warns of an object that exists and cannot work. It runs after each creation, update
+	// Inspect warns of an object that exists but cannot work. It runs after each create, update
 	// and refresh, with the State and no Plan.
 	Inspect func(context.Context, *Change)
 
@@ -107,21 +88,54 @@ type Kind struct {
 	Validate func(config settings.Document, diags *diag.Diagnostics)
 	// Adjust corrects the plan of an existing object where that needs the cluster.
 	Adjust func(context.Context, *Change)
-	// Check finds what would fail in the apply.
+	// Check reports what would fail at apply.
 	Check func(context.Context, *Change)
 	// Deletion checks an object that is destroyed or replaced.
 	Deletion Deletion
 
 	// Applying, in this order.
 
-	// Encode changes the parameters of a request before it is sent.
-	Encode func(ctx context.Context, client *proxmox.Client, params url.Values) error
-	// UpdateApart sends the part of an update that has its own request, and removes it from the parameters.
-	UpdateApart func(ctx context.Context, client *proxmox.Client, names map[string]string, params url.Values) error
-	// After finishes each change, where PVE does not by itself.
+	// Encode adapts the parameters of a request before it is sent. It may send a part of an update
+	// itself and remove that from the parameters.
+	Encode func(context.Context, Request) error
+	// After finishes each change that PVE only starts.
 	After func(ctx context.Context, client *proxmox.Client, object settings.Document) error
 	// KeepResponse saves what PVE returns only at creation. If that response is lost, the object is recreated.
 	KeepResponse func(object settings.Document, response proxmox.Object) error
+}
+
+// UpdateStyle is how PVE takes changes of an object.
+type UpdateStyle int
+
+const (
+	// PlainUpdates send the changed keys, and the removed ones in the parameter "delete".
+	PlainUpdates UpdateStyle = iota
+	// WithDigest also sends the digest that was read, so that no concurrent change is lost.
+	WithDigest
+	// UnsetByEmpty is for objects without the parameter "delete": an empty value unsets a key.
+	UnsetByEmpty
+	// PutOnly is for entries without a path of their own: PUT adds or changes one, and removes it
+	// with delete=1. An empty value unsets a key.
+	PutOnly
+)
+
+// Parent is the object that contains the objects of a kind, as a user contains its tokens.
+type Parent struct {
+	// Item is the parent's path. If the parent does not exist, PVE denies access to the child.
+	Item proxmox.ObjectPath
+	// Children returns the objects in an entry of the list, with the keys of the settings. It
+	// replaces [Kind.Decode].
+	Children func(proxmox.Object) []proxmox.Object
+}
+
+// Request is a request that is about to be sent for an object.
+type Request struct {
+	Client *proxmox.Client
+	// Names are the object's identifying keys.
+	Names  map[string]string
+	Params url.Values
+	// IsUpdate is set if the request changes an existing object.
+	IsUpdate bool
 }
 
 // Versions is a range of major versions of PVE; 0 means no limit.
@@ -241,110 +255,28 @@ func (k *Kind) names(d settings.Document) map[string]string {
 	return names
 }
 
-// find reads an object. A refresh uses the lists cached for the run; a change reads it again. The
-// object counts as missing only if PVE reports that, because a list omits what the token may not
-// see.
-func (k *Kind) find(ctx context.Context, client *proxmox.Client, d settings.Document, refresh bool) (found proxmox.Object, there bool, err error) {
-	if k.Sections != nil {
-		return k.gather(ctx, client, k.names(d), k.keysOf(d), refresh)
-	}
-	names := k.names(d)
-	if k.Calls != nil {
-		all, err := k.Calls.Read(ctx, client, names, refresh)
-		found, there = k.among(all, names)
-		return found, there, err
-	}
-	if k.List != "" && (k.Lookup == InList || k.Lookup == ItemOnChange && refresh) {
-		found, there, err = k.inList(ctx, client, names, refresh)
-		if err != nil && !apierrors.IsNotFound(err) {
-			return nil, false, err
-		}
-		if there || k.PutOnly || k.Item == k.List {
-			return found, there, nil
+// rows returns the settings that match, from all groups.
+func rows(g *settings.Group, match func(*settings.Setting) bool) []*settings.Setting {
+	var found []*settings.Setting
+	for i := range g.Settings {
+		if s := &g.Settings[i]; match(s) {
+			found = append(found, s)
 		}
 	}
-	if strings.Contains(string(k.Item), "{type}") && names["type"] == "" {
-		all, err := client.Objects.Read(ctx, k.List, names, nil) // An import id has no type.
-		entry, listed := k.among(all, names)
-		if err != nil || !listed {
-			return nil, false, err
-		}
-		names["type"] = entry["type"]
+	for _, sub := range g.Groups {
+		found = append(found, rows(sub, match)...)
 	}
-	all, err := client.Objects.Read(ctx, k.Item, names, nil)
-	if apierrors.IsPermission(err) && k.In != "" {
-		if _, outer := client.Objects.Read(ctx, k.In, names, nil); apierrors.IsNotFound(outer) {
-			err = outer
-		}
-	}
-	if apierrors.IsNotFound(err) {
-		return nil, false, nil
-	}
-	if err != nil {
-		return nil, false, err
-	}
-	if len(all) == 1 {
-		maps.Copy(all[0], names) // The response may omit the identifying keys.
-	}
-	found, there = k.among(all, names)
-	return found, there, nil
+	return found
 }
 
-// among returns the object with the given identifying keys.
-func (k *Kind) among(all []proxmox.Object, names map[string]string) (proxmox.Object, bool) {
-	for _, each := range all {
-		for _, object := range k.parts(each) {
-			if has(object, names) {
-				return object, true
-			}
-		}
+// keysWhere returns PVE's keys of the settings that match, each once.
+func (k *Kind) keysWhere(match func(*settings.Setting) bool) []string {
+	var keys []string
+	for _, s := range rows(&k.Settings, match) {
+		keys = append(keys, s.Key)
 	}
-	return nil, false
+	slices.Sort(keys)
+	return slices.Compact(keys)
 }
 
-func has(object proxmox.Object, names map[string]string) bool {
-	for key, name := range names {
-		if object[key] != name {
-			return false
-		}
-	}
-	return true
-}
-
-// parts are the objects in an entry of a list, with the keys of the settings.
-func (k *Kind) parts(entry proxmox.Object) []proxmox.Object {
-	if k.Parts != nil {
-		return k.Parts(entry)
-	}
-	return []proxmox.Object{k.see(entry)}
-}
-
-// see is an entry of a list with the keys of the settings.
-func (k *Kind) see(entry proxmox.Object) proxmox.Object {
-	if k.Decode == nil {
-		return entry
-	}
-	entry = maps.Clone(entry)
-	k.Decode(entry)
-	return entry
-}
-
-// read copies an object from PVE into its document. After an import it includes the values that PVE
-// filled in itself.
-func (k *Kind) read(d settings.Document, found proxmox.Object, imported bool, diags *diag.Diagnostics) settings.Document {
-	if k.Reconcile != nil {
-		found = maps.Clone(found)
-		k.Reconcile(d, found)
-	}
-	reader := settings.Reader{Values: found, Purpose: settings.Owning, Filled: imported}
-	if k.Sections != nil {
-		reader.Purpose = settings.Refreshing
-	}
-	d = d.Clone()
-	d.Put(reader.Object(&k.Settings, "", d.Object()))
-	k.onlyType(d, found)
-	if err := reader.Err(); err != nil {
-		diags.AddError("Cannot read "+k.called(d)+": unexpected value in the response of Proxmox VE", err.Error())
-	}
-	return d
-}
+func isAlwaysSent(s *settings.Setting) bool { return s.AlwaysSent }

@@ -32,7 +32,7 @@ func (r *Resource) planReapply(req resource.ModifyPlanRequest, change *Change) b
 // changeOrRestore updates an object, or recreates it if PVE has deleted it along with a guest.
 func (r *Resource) changeOrRestore(ctx context.Context, client *proxmox.Client, config, plan, state settings.Document) error {
 	k := r.Kind
-	if k.PutOnly {
+	if k.Updates == PutOnly {
 		_, err := k.make(ctx, client, config, plan) // The same PUT updates and restores.
 		return err
 	}

@@ -145,7 +145,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 // mayHide reports whether an object that no list contains may still exist. PVE omits what the token
 // may not see, and some kinds can only be read from lists.
 func (k *Kind) mayHide(ctx context.Context, client *proxmox.Client, state settings.Document) bool {
-	if !k.PutOnly && k.Calls == nil {
+	if k.Updates != PutOnly && k.Calls == nil {
 		return false
 	}
 	var lacks diag.Diagnostics
@@ -209,7 +209,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		return
 	}
 	err = r.Kind.remove(ctx, client, state)
-	if apierrors.IsLostAnswer(err) || err != nil && r.Kind.PutOnly { // PVE deletes an ACL entry along with its user or guest.
+	if apierrors.IsLostAnswer(err) || err != nil && r.Kind.Updates == PutOnly { // PVE deletes an ACL entry along with its user or guest.
 		unfinished := r.Kind.awaitTasks(ctx, client)
 		if unfinished == nil {
 			unfinished = r.Kind.after(ctx, client, state)

@@ -24,9 +24,6 @@ type Section struct {
 	Method string
 	// Keys are the keys at this path; nil means all.
 	Keys []string
-	// Always are keys that PVE requires in every update. They are set to "" instead of being
-	// deleted.
-	Always []string
 }
 
 func (s *Section) has(key string) bool { return s.Keys == nil || slices.Contains(s.Keys, key) }
@@ -50,7 +47,7 @@ func (k *Kind) gather(ctx context.Context, client *proxmox.Client, names map[str
 		if err != nil || len(answer) != 1 {
 			return nil, false, err
 		}
-		for key, value := range k.see(answer[0]) {
+		for key, value := range k.decode(answer[0]) {
 			if section.has(key) {
 				found[key] = value
 			}
@@ -107,7 +104,7 @@ func (k *Kind) adjustOnce(ctx context.Context, client *proxmox.Client, config, p
 	}
 	for i := range k.Sections {
 		section := &k.Sections[i]
-		params := section.params(w.Update(), w.Now)
+		params := section.params(w.Update(), w.Now, k.keysWhere(isAlwaysSent))
 		if len(params) == 0 {
 			continue
 		}
@@ -115,7 +112,7 @@ func (k *Kind) adjustOnce(ctx context.Context, client *proxmox.Client, config, p
 			params.Set("digest", digest)
 		}
 		if k.Encode != nil {
-			if err := k.Encode(ctx, client, params); err != nil {
+			if err := k.Encode(ctx, Request{Client: client, Names: names, Params: params, IsUpdate: true}); err != nil {
 				return err
 			}
 		}
@@ -126,8 +123,9 @@ func (k *Kind) adjustOnce(ctx context.Context, client *proxmox.Client, config, p
 	return nil
 }
 
-// params returns the parameters that update the section, or nil if nothing differs.
-func (s *Section) params(update proxmox.ConfigUpdate, now map[string]string) url.Values {
+// params returns the parameters that update the section, or nil if nothing differs. Keys
+// that are always sent are set to "" instead of being deleted.
+func (s *Section) params(update proxmox.ConfigUpdate, now map[string]string, alwaysSent []string) url.Values {
 	params := url.Values{}
 	for key, value := range update.Set {
 		if s.has(key) {
@@ -138,10 +136,12 @@ func (s *Section) params(update proxmox.ConfigUpdate, now map[string]string) url
 	if len(params)+len(deleted) == 0 {
 		return nil
 	}
-	for _, key := range s.Always {
-		params.Set(key, now[key])
+	for _, key := range alwaysSent {
+		if s.has(key) {
+			params.Set(key, now[key])
+		}
 	}
-	deleted = slices.DeleteFunc(deleted, func(key string) bool { return slices.Contains(s.Always, key) })
+	deleted = slices.DeleteFunc(deleted, func(key string) bool { return slices.Contains(alwaysSent, key) })
 	if len(deleted) > 0 {
 		params.Set("delete", strings.Join(deleted, ","))
 	}

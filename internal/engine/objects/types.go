@@ -123,8 +123,7 @@ func meansSame(s *settings.Setting, a, b attr.Value) bool {
 // isFixed reports whether a key is an optional setting that no update may send. It can only have
 // changed between null and its default, see [meansSame].
 func isFixed(g *settings.Group, key string) bool {
-	return slices.ContainsFunc(g.Settings, func(s settings.Setting) bool { return s.Key == key && s.Fixed && s.Absent != nil }) ||
-		slices.ContainsFunc(g.Groups, func(sub *settings.Group) bool { return isFixed(sub, key) })
+	return len(rows(g, func(s *settings.Setting) bool { return s.Key == key && s.Fixed && s.Absent != nil })) > 0
 }
 
 // addSecrets adds the write-only settings to the parameters: all for a new object (found is nil),

@@ -26,7 +26,7 @@ func (k *Kind) make(ctx context.Context, client *proxmox.Client, config, plan se
 		return nil, k.adjust(ctx, client, config, plan, settings.Document{})
 	}
 	method, at := http.MethodPost, k.List
-	if k.PutOnly {
+	if k.Updates == PutOnly {
 		method = http.MethodPut
 		if err := k.noteFact(ctx, client, plan, true); err != nil {
 			return nil, err
@@ -72,13 +72,10 @@ func (k *Kind) change(ctx context.Context, client *proxmox.Client, config, plan,
 			return refused
 		}
 		params, err := k.params(ctx, client, k.Item, found, config, plan, state)
-		if err == nil && k.UpdateApart != nil {
-			err = k.UpdateApart(ctx, client, k.names(plan), params)
-		}
 		if err != nil || len(params) == 0 && k.Calls == nil {
 			return err
 		}
-		if k.HasDigest && found["digest"] != "" && len(params) > 0 {
+		if k.Updates == WithDigest && found["digest"] != "" && len(params) > 0 {
 			params.Set("digest", found["digest"])
 		}
 		if k.Calls != nil {
@@ -108,7 +105,7 @@ func (k *Kind) remove(ctx context.Context, client *proxmox.Client, state setting
 		return k.Calls.Delete(ctx, client, state)
 	}
 	names := k.names(state)
-	if !k.PutOnly {
+	if k.Updates != PutOnly {
 		if err := client.Objects.Delete(ctx, k.Item, names, nil); err != nil {
 			return err
 		}
@@ -151,7 +148,7 @@ func (k *Kind) params(ctx context.Context, client *proxmox.Client, at proxmox.Ob
 		if k.Calls == nil && isFixed(&k.Settings, key) {
 			continue
 		}
-		if k.UnsetByEmpty {
+		if k.Updates == UnsetByEmpty || k.Updates == PutOnly {
 			params.Set(key, k.defaultOf(key))
 		} else {
 			params.Add("delete", key)
@@ -164,15 +161,15 @@ func (k *Kind) params(ctx context.Context, client *proxmox.Client, at proxmox.Ob
 	if k.Types != nil && found == nil {
 		params.Set("type", k.typeOf(plan))
 	}
-	for _, key := range k.Always {
+	for _, key := range k.keysWhere(isAlwaysSent) {
 		params.Set(key, now[key])
 	}
-	for _, key := range k.RepeatedKeys {
-		if key != "delete" && params.Has(key) {
+	for _, key := range k.keysWhere(func(s *settings.Setting) bool { return s.Repeated }) {
+		if params.Has(key) {
 			params[key] = strings.Split(params.Get(key), "\n")
 		}
 	}
-	if deleted := params["delete"]; len(deleted) > 0 && !slices.Contains(k.RepeatedKeys, "delete") {
+	if deleted := params["delete"]; len(deleted) > 0 {
 		params.Set("delete", strings.Join(deleted, ","))
 	}
 	for key := range k.names(plan) {
@@ -181,7 +178,7 @@ func (k *Kind) params(ctx context.Context, client *proxmox.Client, at proxmox.Ob
 		}
 	}
 	if k.Encode != nil {
-		return params, k.Encode(ctx, client, params)
+		return params, k.Encode(ctx, Request{Client: client, Names: k.names(plan), Params: params, IsUpdate: found != nil})
 	}
 	return params, nil
 }
@@ -230,12 +227,14 @@ func (k *Kind) holds(ctx context.Context, client *proxmox.Client, plan settings.
 }
 
 // changedSince returns the attributes that have changed since the object was last read. Elements
-// that PVE itself removed from a set do not count, see [Kind.ShrinkingSets].
+// that PVE itself removed from a set do not count, see [settings.Setting.Shrinks].
 func (k *Kind) changedSince(state, now settings.Document) []string {
+	shrinking := rows(&k.Settings, func(s *settings.Setting) bool { return s.Shrinks })
 	return slices.DeleteFunc(union(differing(state, now), differing(now, state)), func(name string) bool {
 		before, _ := state.Values[name].(types.Set)
 		left, _ := now.Values[name].(types.Set)
-		return slices.Contains(k.ShrinkingSets, name) && !slices.ContainsFunc(left.Elements(), func(item attr.Value) bool {
+		shrinks := slices.ContainsFunc(shrinking, func(s *settings.Setting) bool { return s.Name == name })
+		return shrinks && !slices.ContainsFunc(left.Elements(), func(item attr.Value) bool {
 			return !slices.ContainsFunc(before.Elements(), item.Equal)
 		})
 	})

@@ -43,6 +43,13 @@ type Setting struct {
 	// OnlyIfSet settings of an object are not read, and so not managed, until they are configured
 	// or imported. A new attribute needs this if users may have set its value manually.
 	OnlyIfSet bool
+	// AlwaysSent settings of an object are sent with every update, because PVE requires them.
+	AlwaysSent bool
+	// Repeated settings of an object are sent as one parameter for each line of their value.
+	Repeated bool
+	// Shrinks marks a set of an object from which PVE removes what is deleted, possibly in the same
+	// run: groups from a user, guests from a rule. That does not block the object's deletion.
+	Shrinks bool
 	// Filled settings of a configured device are in the state even if they are not configured,
 	// because PVE assigns them.
 	Filled bool

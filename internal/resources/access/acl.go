@@ -3,7 +3,6 @@ package access
 import (
 	"context"
 	"maps"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -22,11 +21,11 @@ var acl = objects.Kind{
 	Name: "acl", Noun: "ACL entry", ID: "{principal}:{role}:{path}",
 	Doc: "Manages an ACL entry, which grants a role on a path to a user, an API token or a group.\n\nEntries that other resources or people have created are left alone. " +
 		"A token with privilege separation needs its own entries, and never has more privileges than its user.",
-	List: inuse.ACLPath, Item: inuse.ACLPath, PutOnly: true, UnsetByEmpty: true, Always: []string{"path", "role", "principal"},
+	List: inuse.ACLPath, Item: inuse.ACLPath, Updates: objects.PutOnly,
 	Decode: inuse.SeenLine, Encode: sendLine, Check: checkACL, Guests: guestOfACL,
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
-			Name: "path", Key: "path", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
+			Name: "path", Key: "path", Place: settings.Whole{}, AlwaysSent: true, Source: settings.Required, Fixed: true,
 			Form: settings.Text{
 				Validators: []validator.String{validators.AccessPath()},
 				Formats:    []settings.Format{settings.Matching(`[\w./-]+`, "a path of ASCII letters, digits, dots, hyphens, underscores and slashes")},
@@ -34,11 +33,11 @@ var acl = objects.Kind{
 			Doc: "The path on which the role is granted, such as `/`, `/vms/100`, `/pool/web`, `/storage/local` or `/nodes/pve1`.",
 		},
 		{
-			Name: "role", Key: "role", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
+			Name: "role", Key: "role", Place: settings.Whole{}, AlwaysSent: true, Source: settings.Required, Fixed: true,
 			Form: rows.Formatted(settings.OneLine, settings.Matching(`[\w.-]+`, "the name of a role")), Doc: "The role's name.",
 		},
 		{
-			Name: "principal", Key: "principal", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
+			Name: "principal", Key: "principal", Place: settings.Whole{}, AlwaysSent: true, Source: settings.Required, Fixed: true,
 			Form: settings.Text{Stored: inuse.UserIDs, Formats: []settings.Format{inuse.UserIDBytes}, Validators: []validator.String{validators.Principal()}},
 			Doc:  "Who is granted the role: a user such as `ann@pve`, a token such as `ann@pve!ci`, or a group such as `@ops`.",
 		},
@@ -50,19 +49,19 @@ var acl = objects.Kind{
 }
 
 // sendLine turns principal and role into the parameters that PVE expects.
-func sendLine(_ context.Context, _ *proxmox.Client, params url.Values) error {
-	principal := params.Get("principal")
+func sendLine(_ context.Context, req objects.Request) error {
+	principal := req.Params.Get("principal")
 	switch {
 	case strings.HasPrefix(principal, "@"):
-		params.Set("groups", principal[1:])
+		req.Params.Set("groups", principal[1:])
 	case strings.LastIndex(principal, "!") > strings.LastIndex(principal, "@"):
-		params.Set("tokens", principal)
+		req.Params.Set("tokens", principal)
 	default:
-		params.Set("users", principal)
+		req.Params.Set("users", principal)
 	}
-	params.Set("roles", params.Get("role"))
-	params.Del("principal")
-	params.Del("role")
+	req.Params.Set("roles", req.Params.Get("role"))
+	req.Params.Del("principal")
+	req.Params.Del("role")
 	return nil
 }
 

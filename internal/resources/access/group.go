@@ -17,7 +17,7 @@ var group = objects.Kind{
 	Name: "group", Noun: "group", Plural: "groups", ID: "{name}",
 	Doc: "Manages a group of users, whose members get the permissions granted to the group.\n\nSet membership with `groups` of `proxmox_user`. " +
 		"Destroying a group deletes its ACL entries and memberships, but no users.",
-	List: "/access/groups", Item: "/access/groups/{groupid}", Lookup: objects.ItemOnChange, UnsetByEmpty: true,
+	List: "/access/groups", Item: "/access/groups/{groupid}", Lookup: objects.ItemOnChange, Updates: objects.UnsetByEmpty,
 	Deletion: objects.Deletion{Warn: checkGroupDeletion},
 	Settings: settings.Group{Settings: []settings.Setting{
 		{

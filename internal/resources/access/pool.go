@@ -20,7 +20,7 @@ var pool = objects.Kind{
 	Name: "pool", Noun: "pool", Plural: "pools", ID: "{name}",
 	Doc: "Manages a resource pool, which groups guests and storages.\n\nPermissions on a pool apply to all its members. " +
 		"A guest joins with its `pool` attribute. Only an empty pool can be destroyed.",
-	List: "/pools", Item: "/pools?{poolid}", Lookup: objects.ItemOnChange, UnsetByEmpty: true,
+	List: "/pools", Item: "/pools?{poolid}", Lookup: objects.ItemOnChange, Updates: objects.UnsetByEmpty,
 	Scopes:      map[string]string{"pool": "name"},
 	HideInQuery: func(pool proxmox.Object) bool { return inuse.ReservationPool.MatchString(pool["poolid"]) },
 	Settings: settings.Group{Settings: []settings.Setting{

@@ -17,7 +17,7 @@ var realm = objects.Kind{
 	Name: "realm", Noun: "realm", ID: "{name}",
 	Doc: "Manages an authentication realm: OpenID Connect, LDAP or Active Directory.\n\n" +
 		"Destroying it keeps its users, who can then no longer log in.",
-	List: "/access/domains", Item: "/access/domains/{realm}", Lookup: objects.ItemAlways, HasDigest: true,
+	List: "/access/domains", Item: "/access/domains/{realm}", Lookup: objects.ItemAlways, Updates: objects.WithDigest,
 	Types: []string{"openid", "ldap", "ad"}, Deletion: objects.Deletion{Warn: checkRealmDeletion},
 	Settings: settings.Group{
 		Settings: []settings.Setting{

@@ -20,7 +20,7 @@ var role = objects.Kind{
 	Name: "role", Noun: "role", Plural: "roles", ID: "{name}",
 	Doc: "Manages a role: a set of privileges that `proxmox_acl` grants on a path.\n\n" +
 		"Destroying a role deletes all ACL entries that use it.",
-	List: rolesPath, Item: "/access/roles/{roleid}", Lookup: objects.ItemOnChange, UnsetByEmpty: true,
+	List: rolesPath, Item: "/access/roles/{roleid}", Lookup: objects.ItemOnChange, Updates: objects.UnsetByEmpty,
 	Decode: seenRole, Check: checkRole, Deletion: objects.Deletion{Warn: checkRoleDeletion},
 	HideInQuery: func(role proxmox.Object) bool { return role["special"] == "1" },
 	Settings: settings.Group{Settings: []settings.Setting{

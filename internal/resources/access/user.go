@@ -23,11 +23,11 @@ import (
 )
 
 var user = objects.Kind{
-	Name: "user", Noun: "user", ShrinkingSets: []string{"groups"}, Plural: "users", ID: "{user_id}",
+	Name: "user", Noun: "user", Plural: "users", ID: "{user_id}",
 	Doc: "Manages a user.\n\nDestroying it also deletes its API tokens, its second factors and the ACL entries of the user and its tokens. " +
 		"`root@pam` can be imported and changed, and is never deleted: use a `removed` block to stop managing it.",
-	List: usersPath, Query: withTokens, Item: userPath, Lookup: objects.ItemOnChange, UnsetByEmpty: true,
-	Check: checkUser, UpdateApart: changePassword, Deletion: objects.Deletion{Refuse: keepRoot, Warn: checkUserDeletion},
+	List: usersPath, Query: withTokens, Item: userPath, Lookup: objects.ItemOnChange, Updates: objects.UnsetByEmpty,
+	Check: checkUser, Encode: changePassword, Deletion: objects.Deletion{Refuse: keepRoot, Warn: checkUserDeletion},
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "user_id", Key: "userid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
@@ -45,7 +45,7 @@ var user = objects.Kind{
 			Doc: "Change it to set `password_wo` again.",
 		},
 		{
-			Name: "groups", Key: "groups", Place: settings.Whole{}, Absent: settings.TextSetOf(),
+			Name: "groups", Key: "groups", Place: settings.Whole{}, Shrinks: true, Absent: settings.TextSetOf(),
 			Form: settings.TextSet{Spelling: settings.NameList, Validators: []validator.Set{setvalidator.ValueStringsAre(validators.GroupName())}},
 			Doc:  "All groups that the user belongs to.",
 		},
@@ -142,15 +142,18 @@ func checkPassword(c *objects.Change) {
 		fmt.Sprintf("Set it on a node (pveum passwd %s) and revert password_wo_version, or let the provider log in as root@pam with a password.", was))
 }
 
-// changePassword sets the password of an existing user.
-func changePassword(ctx context.Context, client *proxmox.Client, names map[string]string, params url.Values) error {
-	password := url.Values{"password": params["password"]}
-	params.Del("password")
-	if password["password"] == nil || !client.IsRoot() {
+// changePassword sets the password of an existing user, which has its own request.
+func changePassword(ctx context.Context, req objects.Request) error {
+	if !req.IsUpdate {
+		return nil
+	}
+	password := url.Values{"password": req.Params["password"]}
+	req.Params.Del("password")
+	if password["password"] == nil || !req.Client.IsRoot() {
 		return nil // The plan has warned of this.
 	}
 	set := func() error {
-		_, err := client.Objects.Change(ctx, http.MethodPut, "/access/password?{userid}", names, password)
+		_, err := req.Client.Objects.Change(ctx, http.MethodPut, "/access/password?{userid}", req.Names, password)
 		return err
 	}
 	err := set()

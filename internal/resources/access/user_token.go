@@ -23,8 +23,8 @@ var userToken = objects.Kind{
 	Name: "user_token", Noun: "token", ID: "{user_id}!{name}",
 	Doc: "Manages an API token of a user.\n\nProxmox VE returns the secret only once, at creation. It is stored in the state, or in " +
 		"`secret_file` instead. The secret of an imported token is null until a change of `rotate_when` recreates the token.",
-	List: usersPath, Query: withTokens, Parts: tokensOf,
-	Item: tokenPath, CreatePath: tokenPath, In: userPath, Lookup: objects.ItemOnChange, UnsetByEmpty: true,
+	List: usersPath, Query: withTokens, Parent: &objects.Parent{Item: userPath, Children: tokensOf},
+	Item: tokenPath, CreatePath: tokenPath, Lookup: objects.ItemOnChange, Updates: objects.UnsetByEmpty,
 	Check: checkToken, KeepResponse: keepSecret, Deletion: objects.Deletion{Warn: checkTokenDeletion},
 	Settings: settings.Group{Arrange: arrangeSecret, Settings: []settings.Setting{
 		{

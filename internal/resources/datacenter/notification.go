@@ -26,7 +26,7 @@ var notificationTarget = objects.Kind{
 	Doc: "Manages a notification target, to which Proxmox VE sends notifications.\n\nConfigure exactly one of `gotify`, `sendmail`, `smtp` and `webhook`. A `proxmox_notification_matcher` selects what is sent to it. " +
 		"Targets and matchers share one namespace.",
 	List: "/cluster/notifications/targets", Item: "/cluster/notifications/endpoints/{type}/{name}", CreatePath: "/cluster/notifications/endpoints/{type}",
-	Lookup: objects.ItemAlways, HasDigest: true, RepeatedKeys: []string{"mailto", "mailto-user", "header", "secret", "delete"},
+	Lookup: objects.ItemAlways, Updates: objects.WithDigest,
 	Types:  []string{"gotify", "sendmail", "smtp", "webhook"},
 	Decode: seeTarget, Encode: sendTarget, Check: checkTarget, Deletion: objects.Deletion{UsedBy: matchersOfTarget},
 	Settings: settings.Group{
@@ -60,7 +60,7 @@ var webhookSettings = []settings.Setting{
 			"In JSON use `{{ json message }}` or `{{ escape message }}`. The provider encodes it in base64 for Proxmox VE, unless it is encoded already.",
 	},
 	{
-		Name: "headers", Key: "header", Place: settings.Whole{}, OnlyIfSet: true,
+		Name: "headers", Key: "header", Place: settings.Whole{}, Repeated: true, OnlyIfSet: true,
 		Form: settings.Pairs{Validators: []validator.Map{
 			mapvalidator.KeysAre(stringvalidator.RegexMatches(regexp.MustCompile("^[A-Za-z0-9!#$%&'*+.^_`|~-]+$"), `must be the name of an HTTP header, such as "Content-Type"`)),
 			mapvalidator.ValueStringsAre(stringvalidator.RegexMatches(regexp.MustCompile(`^[^\x00-\x08\x0a-\x1f\x7f]+$`), "must be one line that is not empty")),
@@ -69,7 +69,7 @@ var webhookSettings = []settings.Setting{
 			"Headers that were set outside Terraform are left alone until this is configured.",
 	},
 	{
-		Name: "secrets_wo", Key: "secret", Source: settings.Secret,
+		Name: "secrets_wo", Key: "secret", Source: settings.Secret, Repeated: true,
 		Form: settings.Pairs{Validators: []validator.Map{
 			mapvalidator.KeysAre(stringvalidator.RegexMatches(regexp.MustCompile(`^[\w.-]+$`), "must consist of ASCII letters, digits, dots, hyphens and underscores")),
 		}},
@@ -127,7 +127,7 @@ func recipients() []settings.Setting {
 // several returns a set of strings whose parameter is repeated for each element.
 func several(name, key, doc string, formats ...settings.Format) settings.Setting {
 	spelling := trimmedList("\n", "\n").As(settings.OneLine, append(formats, settings.NoControl)...)
-	return settings.Setting{Name: name, Key: key, Place: settings.Whole{}, Doc: doc, Form: settings.TextSet{Spelling: spelling}}
+	return settings.Setting{Name: name, Key: key, Place: settings.Whole{}, Doc: doc, Repeated: true, Form: settings.TextSet{Spelling: spelling}}
 }
 
 // trimmedList returns the spelling of a list whose items PVE trims. It is parsed into sorted,
@@ -156,12 +156,20 @@ func seeTarget(target proxmox.Object) {
 }
 
 // sendTarget sets the default mode of SMTP, which PVE cannot delete.
-func sendTarget(_ context.Context, _ *proxmox.Client, params url.Values) error {
-	if i := slices.Index(params["delete"], "mode"); i >= 0 {
-		params["delete"] = slices.Delete(params["delete"], i, i+1)
-		params.Set("mode", "tls")
+func sendTarget(_ context.Context, req objects.Request) error {
+	repeatDelete(req.Params)
+	if i := slices.Index(req.Params["delete"], "mode"); i >= 0 {
+		req.Params["delete"] = slices.Delete(req.Params["delete"], i, i+1)
+		req.Params.Set("mode", "tls")
 	}
 	return nil
+}
+
+// repeatDelete sends "delete" once for each key: unlike elsewhere, it is an array here.
+func repeatDelete(params url.Values) {
+	if params.Has("delete") {
+		params["delete"] = strings.Split(params.Get("delete"), ",")
+	}
 }
 
 // checkTarget rejects a target that lacks a setting which PVE requires.

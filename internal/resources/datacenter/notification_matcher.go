@@ -2,7 +2,6 @@ package datacenter
 
 import (
 	"context"
-	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,16 +20,14 @@ const matchersPath = "/cluster/notifications/matchers"
 var notificationMatcher = objects.Kind{
 	Name: "notification_matcher", Noun: "notification matcher", ID: "{name}",
 	Doc:  "Manages a notification matcher, which routes matching notifications to targets.\n\nWithout a condition all notifications match.",
-	List: matchersPath, Item: matchersPath + "/{name}", Lookup: objects.ItemOnChange, HasDigest: true,
-	RepeatedKeys: []string{"target", "match-field", "match-calendar", "delete"},
-	// Severities in several directives mean something else when the mode changes.
-	Always: []string{"match-severity"},
+	List: matchersPath, Item: matchersPath + "/{name}", Lookup: objects.ItemOnChange, Updates: objects.WithDigest,
 	Decode: seeMatcher, Encode: sendMatcher, Check: checkMatcher,
 	Settings: settings.Group{Settings: append(notificationSettings(),
 		several("targets", "target", "Names of the targets, such as `mail-to-root`.", settings.Matching(`[A-Za-z][\w-]+`, "a set of names of notification targets")),
 		matchFields(),
 		settings.Setting{
-			Name: "match_severities", Key: "match-severity", Place: settings.Whole{},
+			// Always sent, because several directives change their meaning with the mode.
+			Name: "match_severities", Key: "match-severity", Place: settings.Whole{}, AlwaysSent: true,
 			Form: settings.TextSet{Spelling: severityList.As(settings.OneLine,
 				settings.Matching(`info|notice|warning|error|unknown`, "a set of info, notice, warning, error and unknown"))},
 			Doc: "The severities to match: `info`, `notice`, `warning`, `error` or `unknown`. The set is one condition, which matches any of them.",
@@ -75,10 +72,11 @@ func seeMatcher(matcher proxmox.Object) {
 	}
 }
 
-func sendMatcher(_ context.Context, _ *proxmox.Client, params url.Values) error {
-	if params.Get("match-severity") == "" {
-		params.Del("match-severity")
+func sendMatcher(_ context.Context, req objects.Request) error {
+	if req.Params.Get("match-severity") == "" {
+		req.Params.Del("match-severity")
 	}
+	repeatDelete(req.Params)
 	return nil
 }
 

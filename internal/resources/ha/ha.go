@@ -3,7 +3,6 @@ package ha
 import (
 	"context"
 	"fmt"
-	"net/url"
 	"regexp"
 	"strconv"
 	"strings"
@@ -25,16 +24,16 @@ import (
 )
 
 var haRule = objects.Kind{
-	Name: "ha_rule", Noun: "HA rule", ShrinkingSets: []string{"guests"}, ID: "{name}",
+	Name: "ha_rule", Noun: "HA rule", ID: "{name}",
 	Doc: "Manages an HA rule, which sets the `nodes` that guests run on, or by `affinity` whether they run together.\n\nIt needs Proxmox VE 9 or later. " +
 		"The guests must be HA-managed: see `ha` of `proxmox_vm` and `proxmox_container`. Proxmox VE rejects rules that contradict each other.",
-	List: "/cluster/ha/rules", Item: "/cluster/ha/rules/{rule}", HasDigest: true, Always: []string{"type"},
+	List: "/cluster/ha/rules", Item: "/cluster/ha/rules/{rule}", Updates: objects.WithDigest,
 	Versions: objects.Versions{Since: 9, Instead: "Use proxmox_ha_group instead."},
 	Decode:   seeRule, Encode: sendRule, Check: checkRule, Guests: objects.GuestsIn("guests"),
 	Settings: settings.Group{Arrange: arrangeRule, Settings: []settings.Setting{
 		haName("rule", "The rule's name."),
 		{
-			Name: "guests", Key: "resources", Place: settings.Whole{}, Source: settings.Required,
+			Name: "guests", Key: "resources", Place: settings.Whole{}, Shrinks: true, Source: settings.Required,
 			Form: settings.Integers{Validators: []validator.Set{setvalidator.SizeAtLeast(1)}}, Doc: "The VMIDs of the guests that the rule applies to.",
 		},
 		haNodes("The nodes that the guests run on, with their priorities. With `{ pve1 = 2, pve2 = 1 }` they run on `pve1`, and on `pve2` while `pve1` is down. Nodes of equal priority are interchangeable. " +
@@ -50,14 +49,14 @@ var haRule = objects.Kind{
 		},
 		{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether the rule is enabled."},
 		rows.Comment(ruleComment),
-		{Name: "type", Key: "type", Place: settings.Whole{}, Source: settings.Reported, Fixed: true, Form: settings.Text{}, Doc: "The rule's type in Proxmox VE: `node-affinity` or `resource-affinity`."},
+		{Name: "type", Key: "type", Place: settings.Whole{}, AlwaysSent: true, Source: settings.Reported, Fixed: true, Form: settings.Text{}, Doc: "The rule's type in Proxmox VE: `node-affinity` or `resource-affinity`."},
 	}},
 }
 
 var haGroup = objects.Kind{
 	Name: "ha_group", Noun: "HA group", ID: "{name}",
 	Doc:  "Manages an HA group of Proxmox VE 8: the nodes that HA-managed guests run on.\n\nA guest joins it with `ha = { group = … }`. Proxmox VE 9 converts groups to rules: see `proxmox_ha_rule`.",
-	List: "/cluster/ha/groups", Item: "/cluster/ha/groups/{group}", HasDigest: true,
+	List: "/cluster/ha/groups", Item: "/cluster/ha/groups/{group}", Updates: objects.WithDigest,
 	Versions: objects.Versions{Until: 8, Instead: "The upgrade has converted groups to rules: replace this resource with a proxmox_ha_rule, and import the converted rule."},
 	Check:    checkHAGroup, Deletion: objects.Deletion{UsedBy: guestsOfHAGroup},
 	Settings: settings.Group{Settings: []settings.Setting{
@@ -132,26 +131,26 @@ func arrangeRule(config, planned, _ map[string]attr.Value) {
 
 // sendRule adds the type of a new rule and the "vm:" or "ct:" prefix of each guest, which PVE
 // requires. It enables a rule by deleting "disable", because PVE ignores disable=0.
-func sendRule(ctx context.Context, client *proxmox.Client, params url.Values) error {
-	enables := params.Get("disable") == "0"
+func sendRule(ctx context.Context, req objects.Request) error {
+	enables := req.Params.Get("disable") == "0"
 	if enables {
-		params.Del("disable")
+		req.Params.Del("disable")
 	}
-	switch isNew := params.Get("type") == ""; {
-	case isNew && params.Has("nodes"):
-		params.Set("type", "node-affinity")
-	case isNew:
-		params.Set("type", "resource-affinity")
+	switch {
+	case !req.IsUpdate && req.Params.Has("nodes"):
+		req.Params.Set("type", "node-affinity")
+	case !req.IsUpdate:
+		req.Params.Set("type", "resource-affinity")
 	case enables:
-		params.Set("delete", strings.Trim(params.Get("delete")+",disable", ","))
+		req.Params.Set("delete", strings.Trim(req.Params.Get("delete")+",disable", ","))
 	}
-	if !params.Has("resources") {
+	if !req.Params.Has("resources") {
 		return nil
 	}
-	guests := strings.Split(params.Get("resources"), ",")
+	guests := strings.Split(req.Params.Get("resources"), ",")
 	for i, id := range guests {
 		vmid, _ := strconv.Atoi(id)
-		guest, there, err := client.View.Guest(ctx, vmid)
+		guest, there, err := req.Client.View.Guest(ctx, vmid)
 		if err != nil {
 			return err
 		}
@@ -160,7 +159,7 @@ func sendRule(ctx context.Context, client *proxmox.Client, params url.Values) er
 		}
 		guests[i] = proxmox.HASID(guestconfig.Kind(guest.Type), vmid)
 	}
-	params.Set("resources", strings.Join(guests, ","))
+	req.Params.Set("resources", strings.Join(guests, ","))
 	return nil
 }
 

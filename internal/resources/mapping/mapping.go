@@ -25,7 +25,7 @@ var (
 		Doc: "Manages a PCI resource mapping, which gives PCI devices on several nodes one name for passthrough.\n\nA VM refers to it with `pci = { hostpci0 = { mapping = … } }`, and gets a free device on its node. " +
 			"Proxmox VE starts a VM only if `id`, `subsystem_id`, `iommu_group` and `mediated` are exactly as the device has them: `pvesh get /nodes/<node>/hardware/pci` shows them. " +
 			"With `Sys.Audit` on `/` the plan compares them and names the right values. Each apply and refresh reports the mismatches that the nodes find.",
-		List: pciMappingsPath, Item: pciMappingsPath + "/{id}", HasDigest: true, Always: []string{"map"}, RepeatedKeys: []string{"map"},
+		List: pciMappingsPath, Item: pciMappingsPath + "/{id}", Updates: objects.WithDigest,
 		Decode: seeDevices, Check: checkPCIMapping, Inspect: verifyPCIMapping, Deletion: objects.Deletion{Warn: pciUse.warnOfDeletion},
 		Settings: settings.Group{Settings: append(mappingSettings("devices", "The devices.",
 			rows.Checked(part("path", "path", "The PCI address, such as `0000:01:00.0`, or `0000:01:00` for all functions of the device."),
@@ -44,7 +44,7 @@ var (
 	usbMapping = objects.Kind{
 		Name: "usb_mapping", Noun: "USB mapping", ID: "{name}",
 		Doc:  "Manages a USB resource mapping, which gives USB devices on several nodes one name for passthrough.\n\nA VM refers to it with `usb = { usb0 = { mapping = … } }`.",
-		List: "/cluster/mapping/usb", Item: "/cluster/mapping/usb/{id}", HasDigest: true, Always: []string{"map"}, RepeatedKeys: []string{"map"},
+		List: "/cluster/mapping/usb", Item: "/cluster/mapping/usb/{id}", Updates: objects.WithDigest,
 		Decode: seeDevices, Check: usbUse.check, Deletion: objects.Deletion{Warn: usbUse.warnOfDeletion},
 		Settings: settings.Group{Settings: mappingSettings("devices", "The devices, at most one for each node.",
 			deviceID("id", "id", true, "The vendor and device id, as `lsusb` shows them: `1a86:7523`."),
@@ -54,7 +54,7 @@ var (
 	directoryMapping = objects.Kind{
 		Name: "directory_mapping", Noun: "directory mapping", ID: "{name}",
 		Doc:  "Manages a directory mapping, which gives directories on several nodes one name for virtiofs.\n\nA VM refers to it with `virtiofs = { virtiofs0 = { mapping = … } }`.",
-		List: "/cluster/mapping/dir", Item: "/cluster/mapping/dir/{id}", HasDigest: true, Always: []string{"map"}, RepeatedKeys: []string{"map"},
+		List: "/cluster/mapping/dir", Item: "/cluster/mapping/dir/{id}", Updates: objects.WithDigest,
 		Check: directoryUse.check, Deletion: objects.Deletion{Warn: directoryUse.warnOfDeletion},
 		Settings: settings.Group{Settings: mappingSettings("directories", "The directories, at most one for each node.",
 			rows.Checked(part("path", "path", "The path of the directory, which must exist on the node."), settings.Matching(`/[^;,=()](.*\S)?`, "an absolute path other than / that does not end with whitespace")),
@@ -74,7 +74,7 @@ func mappingSettings(name, doc string, of ...settings.Setting) []settings.Settin
 			Form: settings.Text{Validators: []validator.String{validators.ConfigName()}}, Doc: "The mapping's name.",
 		},
 		{Name: "comment", Key: "description", Place: settings.Whole{}, Form: settings.Text{Stored: settings.OneLine | settings.Latin1}, Doc: "A comment."},
-		{Name: name, Key: "map", Place: settings.Whole{}, Source: settings.Required, Form: settings.Items{Of: &settings.Group{Settings: append([]settings.Setting{node}, of...)}, Validators: rows.AtLeastOne}, Doc: doc},
+		{Name: name, Key: "map", Place: settings.Whole{}, AlwaysSent: true, Repeated: true, Source: settings.Required, Form: settings.Items{Of: &settings.Group{Settings: append([]settings.Setting{node}, of...)}, Validators: rows.AtLeastOne}, Doc: doc},
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"maps"
-	"net/url"
 	"regexp"
 	"strings"
 
@@ -80,9 +79,9 @@ func reconcileAccount(known settings.Document, found proxmox.Object) {
 }
 
 // sendAccount reduces an update to the contacts, since PVE accepts nothing else there.
-func sendAccount(_ context.Context, _ *proxmox.Client, params url.Values) error {
-	if !params.Has("name") {
-		maps.DeleteFunc(params, func(key string, _ []string) bool { return key != "contact" })
+func sendAccount(_ context.Context, req objects.Request) error {
+	if req.IsUpdate {
+		maps.DeleteFunc(req.Params, func(key string, _ []string) bool { return key != "contact" })
 	}
 	return nil
 }
@@ -113,7 +112,7 @@ var acmePlugin = objects.Kind{
 	Name: "acme_plugin", Noun: "ACME plugin", ID: "{name}",
 	Doc: "Manages an ACME challenge plugin, which validates domains by a DNS record (`dns`) or by a web server on the node (`standalone`).\n\n" +
 		"A plugin named `standalone` always exists.",
-	List: "/cluster/acme/plugins", Item: "/cluster/acme/plugins/{id}", HasDigest: true, Types: []string{"dns", "standalone"},
+	List: "/cluster/acme/plugins", Item: "/cluster/acme/plugins/{id}", Updates: objects.WithDigest, Types: []string{"dns", "standalone"},
 	Decode:      func(plugin proxmox.Object) { plugin["id"] = cmp.Or(plugin["plugin"], plugin["id"]) },
 	HideInQuery: func(plugin proxmox.Object) bool { return plugin["plugin"] == "standalone" },
 	Encode:      sendPlugin,
@@ -152,9 +151,9 @@ var acmePlugin = objects.Kind{
 var pluginNode = settings.Matching(`[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?`, "a set of names of nodes")
 
 // sendPlugin encodes the credentials in base64, as PVE expects them.
-func sendPlugin(_ context.Context, _ *proxmox.Client, params url.Values) error {
-	if params.Has("data") {
-		params.Set("data", base64.StdEncoding.EncodeToString([]byte(params.Get("data"))))
+func sendPlugin(_ context.Context, req objects.Request) error {
+	if req.Params.Has("data") {
+		req.Params.Set("data", base64.StdEncoding.EncodeToString([]byte(req.Params.Get("data"))))
 	}
 	return nil
 }

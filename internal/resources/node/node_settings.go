@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"net/netip"
-	"net/url"
 	"regexp"
 	"strconv"
 	"strings"
@@ -26,9 +25,9 @@ var nodeSettings = objects.Kind{
 	Doc: "Manages the DNS settings, time zone, `/etc/hosts` entries and options of a node.\n\nOnly the configured settings are read and changed. " +
 		"Removing one resets it to the default of Proxmox VE; DNS settings and the time zone have no default, and stay as they are.",
 	Sections: []objects.Section{
-		{Path: "/nodes/{node}/dns", Keys: []string{"search", "dns"}, Always: []string{"search", "dns"}},
+		{Path: "/nodes/{node}/dns", Keys: []string{"search", "dns"}},
 		{Path: "/nodes/{node}/time", Keys: []string{"timezone"}},
-		{Path: "/nodes/{node}/hosts", Method: http.MethodPost, Keys: []string{"data"}, Always: []string{"data"}},
+		{Path: "/nodes/{node}/hosts", Method: http.MethodPost, Keys: []string{"data"}},
 		{Path: "/nodes/{node}/config", Keys: []string{"description", "wakeonlan", "startall-onboot-delay", "ballooning-target"}},
 	},
 	Scopes: map[string]string{"node": "node"}, Decode: seenNode, Encode: sendNode,
@@ -43,17 +42,17 @@ var nodeSettings = objects.Kind{
 				Form: rows.Formatted(settings.OneLine|settings.NotEmpty, settings.TimeZone),
 			},
 			{
-				Name: "hosts", Key: "data", Place: ownHosts{}, Form: settings.TextSet{Spelling: hostLines, Validators: []validator.Set{setvalidator.ValueStringsAre(hostLine)}},
+				Name: "hosts", Key: "data", Place: ownHosts{}, AlwaysSent: true, Form: settings.TextSet{Spelling: hostLines, Validators: []validator.Set{setvalidator.ValueStringsAre(hostLine)}},
 				Doc: "Lines for `/etc/hosts`, each an address and its names: `192.0.2.10 nas.example.com nas`. They are written between two marker comments, and other lines are left alone.",
 			},
 		},
 		Groups: []*settings.Group{
 			{Name: "dns", Doc: "The node's DNS settings.", Settings: []settings.Setting{
 				{
-					Name: "servers", Key: "dns", Place: settings.Whole{}, Kept: true, Doc: "The addresses of up to three DNS servers, in order of preference.",
+					Name: "servers", Key: "dns", Place: settings.Whole{}, AlwaysSent: true, Kept: true, Doc: "The addresses of up to three DNS servers, in order of preference.",
 					Form: settings.TextList{Spelling: settings.BlankList, Validators: []validator.List{listvalidator.SizeBetween(1, 3), listvalidator.UniqueValues(), listvalidator.ValueStringsAre(validators.IP())}},
 				},
-				{Name: "search_domain", Key: "search", Place: settings.Whole{}, Kept: true, Form: settings.Text{Validators: []validator.String{validators.DNSName()}}, Doc: "The DNS search domain."},
+				{Name: "search_domain", Key: "search", Place: settings.Whole{}, AlwaysSent: true, Kept: true, Form: settings.Text{Validators: []validator.String{validators.DNSName()}}, Doc: "The DNS search domain."},
 			}},
 			{Name: "options", Doc: "The node's options (System > Options).", Settings: []settings.Setting{
 				{Name: "description", Key: "description", Place: settings.Whole{}, Form: rows.Formatted(settings.NotZero, settings.AtMost(64<<10)), Doc: "The node's notes."},
@@ -80,11 +79,11 @@ func seenNode(answer proxmox.Object) {
 }
 
 // sendNode splits the DNS servers into their keys.
-func sendNode(_ context.Context, _ *proxmox.Client, params url.Values) error {
-	for i, server := range strings.Fields(params.Get("dns")) {
-		params.Set("dns"+strconv.Itoa(i+1), server)
+func sendNode(_ context.Context, req objects.Request) error {
+	for i, server := range strings.Fields(req.Params.Get("dns")) {
+		req.Params.Set("dns"+strconv.Itoa(i+1), server)
 	}
-	params.Del("dns")
+	req.Params.Del("dns")
 	return nil
 }
 

@@ -26,8 +26,8 @@ var (
 	sdnZone = objects.Kind{
 		Name: "sdn_zone", Noun: "SDN zone", ID: "{name}",
 		Doc:  "Manages an SDN zone of exactly one type: `simple`, `vlan`, `qinq`, `vxlan` or `evpn`." + waits,
-		List: inuse.ZonesPath, Item: zonePath, HasDigest: true,
-		Decode: seeZone, Encode: sendZone, UpdateApart: completeZoneUpdate, Check: checkZone, Inspect: inspectZone, Deletion: zoneDeletion,
+		List: inuse.ZonesPath, Item: zonePath, Updates: objects.WithDigest,
+		Decode: seeZone, Encode: sendZone, Check: checkZone, Inspect: inspectZone, Deletion: zoneDeletion,
 		Types: []string{"simple", "vlan", "qinq", "vxlan", "evpn"},
 		Settings: settings.Group{
 			Settings: []settings.Setting{
@@ -69,7 +69,7 @@ var (
 	sdnController = objects.Kind{
 		Name: "sdn_controller", Noun: "SDN controller", ID: "{name}",
 		Doc:  "Manages an SDN controller of exactly one type: `evpn`, `bgp` or `isis`." + waits,
-		List: "/cluster/sdn/controllers", Item: "/cluster/sdn/controllers/{controller}", HasDigest: true, Deletion: controllerDeletion,
+		List: "/cluster/sdn/controllers", Item: "/cluster/sdn/controllers/{controller}", Updates: objects.WithDigest, Deletion: controllerDeletion,
 		Types: []string{"evpn", "bgp", "isis"},
 		Settings: settings.Group{
 			Settings: []settings.Setting{sdnName("controller", controllerName, "The controller's name: 2 to 64 letters, digits, `-` and `_`.")},
@@ -91,7 +91,7 @@ var (
 	sdnVNet = objects.Kind{
 		Name: "sdn_vnet", Noun: "VNet", ID: "{name}",
 		Doc:  "Manages an SDN VNet, a network in a zone to which guests attach as to a bridge of that name." + waits,
-		List: vnetsPath, Item: vnetsPath + "/{vnet}", HasDigest: true,
+		List: vnetsPath, Item: vnetsPath + "/{vnet}", Updates: objects.WithDigest,
 		Check: checkVNet, Deletion: vnetDeletion,
 		Settings: settings.Group{Settings: []settings.Setting{
 			sdnName("vnet", shortName, "The VNet's name: two to eight letters and digits. No node may have a bridge of that name."),

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -34,35 +33,38 @@ func seeZone(zone proxmox.Object) {
 }
 
 // sendZone gives a new zone the default IPAM, and turns "none" into a deletion.
-func sendZone(_ context.Context, _ *proxmox.Client, params url.Values) error {
-	switch isNew := params.Has("type"); {
-	case isNew && !params.Has("ipam"):
-		params.Set("ipam", defaultIPAM)
-	case params.Get("ipam") == noIPAM:
-		params.Del("ipam")
-		if !isNew {
-			params.Set("delete", strings.TrimPrefix(params.Get("delete")+",ipam", ","))
+func sendZone(ctx context.Context, req objects.Request) error {
+	switch {
+	case !req.IsUpdate && !req.Params.Has("ipam"):
+		req.Params.Set("ipam", defaultIPAM)
+	case req.Params.Get("ipam") == noIPAM:
+		req.Params.Del("ipam")
+		if req.IsUpdate {
+			req.Params.Set("delete", strings.TrimPrefix(req.Params.Get("delete")+",ipam", ","))
 		}
+	}
+	if req.IsUpdate {
+		return completeZoneUpdate(ctx, req)
 	}
 	return nil
 }
 
 // completeZoneUpdate adds the keys that an update implies: PVE requires the DNS server in the
 // request that sets the DNS zone, and DHCP does not work without an IPAM.
-func completeZoneUpdate(ctx context.Context, client *proxmox.Client, names map[string]string, params url.Values) error {
-	lacksDNS, lacksIPAM := params.Has("dnszone") && !params.Has("dns"), params.Has("dhcp") && !params.Has("ipam")
+func completeZoneUpdate(ctx context.Context, req objects.Request) error {
+	lacksDNS, lacksIPAM := req.Params.Has("dnszone") && !req.Params.Has("dns"), req.Params.Has("dhcp") && !req.Params.Has("ipam")
 	if !lacksDNS && !lacksIPAM {
 		return nil
 	}
-	zones, err := client.Objects.Read(ctx, zonePath, names, nil)
+	zones, err := req.Client.Objects.Read(ctx, zonePath, req.Names, nil)
 	if err != nil || len(zones) != 1 {
 		return err
 	}
 	if lacksDNS {
-		params.Set("dns", zones[0]["dns"])
+		req.Params.Set("dns", zones[0]["dns"])
 	}
 	if lacksIPAM && zones[0]["ipam"] == "" {
-		params.Set("ipam", defaultIPAM)
+		req.Params.Set("ipam", defaultIPAM)
 	}
 	return nil
 }

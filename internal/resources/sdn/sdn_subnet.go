@@ -22,7 +22,7 @@ import (
 var sdnSubnet = objects.Kind{
 	Name: "sdn_subnet", Noun: "SDN subnet", ID: "{vnet}/{cidr}",
 	Doc:  "Manages a subnet of an SDN VNet." + waits,
-	List: subnetsPath, Item: subnetPath, RepeatedKeys: []string{"dhcp-range"}, HasDigest: true,
+	List: subnetsPath, Item: subnetPath, Updates: objects.WithDigest,
 	Calls:    &objects.Calls{Read: readSubnets, Write: writeSubnet, Delete: deleteSubnet},
 	Validate: validateSubnet, Check: checkSubnet, Deletion: subnetDeletion,
 	Settings: settings.Group{Settings: []settings.Setting{
@@ -41,7 +41,7 @@ var sdnSubnet = objects.Kind{
 			Doc: "A prefix for the zone's domain in the DNS names of guests.",
 		},
 		{Name: "dhcp_dns_server", Key: "dhcp-dns-server", Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{validators.IP()}}, Doc: "The DNS server that DHCP announces to guests."},
-		{Name: "dhcp_ranges", Key: "dhcp-range", Place: settings.Whole{}, Form: settings.Items{Of: &dhcpRange}, Doc: "The address ranges that DHCP assigns."},
+		{Name: "dhcp_ranges", Key: "dhcp-range", Place: settings.Whole{}, Repeated: true, Form: settings.Items{Of: &dhcpRange}, Doc: "The address ranges that DHCP assigns."},
 	}},
 }
 

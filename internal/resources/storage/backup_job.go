@@ -2,7 +2,6 @@ package storage
 
 import (
 	"context"
-	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,14 +19,12 @@ import (
 )
 
 var backupJob = objects.Kind{
-	Name: "backup_job", Noun: "backup job", ShrinkingSets: []string{"guests", "exclude"}, ID: "{id}",
+	Name: "backup_job", Noun: "backup job", ID: "{id}",
 	Doc: "Manages a scheduled backup job for the guests in `guests`, in a `pool`, or for `all`.\n\nDestroying the job deletes no backups.",
 	// The id is required: PVE would generate one without returning it, and the job would be
 	// orphaned.
 	List: "/cluster/backup", Item: "/cluster/backup/{id}",
 	Scopes: map[string]string{"storage": "storage", "pool": "pool"}, Check: checkBackupJob, Guests: objects.GuestsIn("guests", "exclude"),
-	// PVE rejects some keys without the storage.
-	Always: []string{"storage"},
 	Decode: proxmox.Object.Properties, Encode: sendBackupJob,
 	Settings: settings.Group{
 		Settings: []settings.Setting{
@@ -40,16 +37,16 @@ var backupJob = objects.Kind{
 				Doc: "When the job runs, as a calendar event such as `02:30`, `mon..fri 22:00` or `sat 03:00`, in the time zone of the nodes.",
 			},
 			{
-				Name: "storage", Key: "storage", Place: settings.Whole{}, Source: settings.Required,
+				Name: "storage", Key: "storage", Place: settings.Whole{}, AlwaysSent: true, // PVE rejects some keys without it. Source: settings.Required,
 				Form: settings.Text{Validators: []validator.String{validators.StorageName()}}, Doc: "The storage for the backups.",
 			},
 			{Name: "all", Key: "all", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether to back up all guests, including those created later."},
-			{Name: "exclude", Key: "exclude", Place: settings.Whole{}, Form: settings.Integers{}, Doc: "The VMIDs of guests to exclude from `all`."},
+			{Name: "exclude", Key: "exclude", Place: settings.Whole{}, Shrinks: true, Form: settings.Integers{}, Doc: "The VMIDs of guests to exclude from `all`."},
 			{
 				Name: "pool", Key: "pool", Place: settings.Whole{}, Doc: "The pool whose guests are backed up.",
 				Form: settings.Text{Validators: []validator.String{validators.PoolName()}},
 			},
-			{Name: "guests", Key: "vmid", Place: settings.Whole{}, Form: settings.Integers{}, Doc: "The VMIDs of the guests to back up."},
+			{Name: "guests", Key: "vmid", Place: settings.Whole{}, Shrinks: true, Form: settings.Integers{}, Doc: "The VMIDs of the guests to back up."},
 			{
 				Name: "node", Key: "node", Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{validators.NodeName()}},
 				Doc: "Restricts the job to the guests on this node.",
@@ -129,14 +126,14 @@ func kept(what string, form settings.Form, doc string) settings.Setting {
 }
 
 // sendBackupJob sends enabled=1 instead of deleting the key, which PVE does not support.
-func sendBackupJob(_ context.Context, _ *proxmox.Client, params url.Values) error {
-	deleted := strings.Split(params.Get("delete"), ",")
+func sendBackupJob(_ context.Context, req objects.Request) error {
+	deleted := strings.Split(req.Params.Get("delete"), ",")
 	if i := slices.Index(deleted, "enabled"); i >= 0 {
-		params.Set("enabled", "1")
-		params.Set("delete", strings.Join(slices.Delete(deleted, i, i+1), ","))
+		req.Params.Set("enabled", "1")
+		req.Params.Set("delete", strings.Join(slices.Delete(deleted, i, i+1), ","))
 	}
-	if params.Get("delete") == "" {
-		params.Del("delete")
+	if req.Params.Get("delete") == "" {
+		req.Params.Del("delete")
 	}
 	return nil
 }

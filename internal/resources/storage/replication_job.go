@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/url"
 	"regexp"
 	"slices"
 	"strconv"
@@ -68,9 +67,9 @@ func keepTarget(ctx context.Context, c *objects.Change) {
 }
 
 // sendReplicationJob adds the type of a new job; "local" is the only one.
-func sendReplicationJob(_ context.Context, _ *proxmox.Client, params url.Values) error {
-	if params.Has("id") {
-		params.Set("type", "local")
+func sendReplicationJob(_ context.Context, req objects.Request) error {
+	if !req.IsUpdate {
+		req.Params.Set("type", "local")
 	}
 	return nil
 }

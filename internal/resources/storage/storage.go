@@ -23,7 +23,7 @@ var storage = objects.Kind{
 		"storage deletes no volume and no backup. Proxmox VE does delete its password or keyring, its ACL entries and its pool " +
 		"memberships, and guests with volumes on it cannot start: the plan warns of all these. It also **erases the encryption " +
 		"key** of a `pbs` storage, so the provider rejects that unless `allow_encryption_key_deletion` is set.",
-	List: storagesPath, Item: storagesPath + "/{storage}", HasDigest: true, Scopes: map[string]string{"storage": "name"},
+	List: storagesPath, Item: storagesPath + "/{storage}", Updates: objects.WithDigest, Scopes: map[string]string{"storage": "name"},
 	Types:    []string{"dir", "nfs", "cifs", "lvm", "lvmthin", "zfspool", "btrfs", "pbs", "cephfs", "rbd", "iscsi", "esxi"},
 	Validate: validateStorage, Adjust: adoptBase, Check: checkStorage, Encode: sendStorage, Deletion: storageDeletion,
 	Settings: settings.Group{

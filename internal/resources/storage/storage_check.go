@@ -120,9 +120,9 @@ func validateContent(config settings.Document, name string, diags *diag.Diagnost
 }
 
 // sendStorage omits "shared" for a new storage whose type implies it.
-func sendStorage(_ context.Context, _ *proxmox.Client, params url.Values) error {
-	if storageTypes[params.Get("type")].shared {
-		params.Del("shared")
+func sendStorage(_ context.Context, req objects.Request) error {
+	if storageTypes[req.Params.Get("type")].shared {
+		req.Params.Del("shared")
 	}
 	return nil
 }

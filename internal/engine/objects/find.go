@@ -1,0 +1,121 @@
+package objects
+
+import (
+	"context"
+	"maps"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+)
+
+// find reads an object. A refresh uses the lists cached for the run; a change reads it again. The
+// object counts as missing only if PVE reports that, because a list omits what the token may not
+// see.
+func (k *Kind) find(ctx context.Context, client *proxmox.Client, d settings.Document, refresh bool) (found proxmox.Object, there bool, err error) {
+	if k.Sections != nil {
+		return k.gather(ctx, client, k.names(d), k.keysOf(d), refresh)
+	}
+	names := k.names(d)
+	if k.Calls != nil {
+		all, err := k.Calls.Read(ctx, client, names, refresh)
+		found, there = k.among(all, names)
+		return found, there, err
+	}
+	if k.List != "" && (k.Lookup == InList || k.Lookup == ItemOnChange && refresh) {
+		found, there, err = k.inList(ctx, client, names, refresh)
+		if err != nil && !apierrors.IsNotFound(err) {
+			return nil, false, err
+		}
+		if there || k.Updates == PutOnly || k.Item == k.List {
+			return found, there, nil
+		}
+	}
+	if strings.Contains(string(k.Item), "{type}") && names["type"] == "" {
+		all, err := client.Objects.Read(ctx, k.List, names, nil) // An import id has no type.
+		entry, listed := k.among(all, names)
+		if err != nil || !listed {
+			return nil, false, err
+		}
+		names["type"] = entry["type"]
+	}
+	all, err := client.Objects.Read(ctx, k.Item, names, nil)
+	if apierrors.IsPermission(err) && k.Parent != nil {
+		if _, outer := client.Objects.Read(ctx, k.Parent.Item, names, nil); apierrors.IsNotFound(outer) {
+			err = outer
+		}
+	}
+	if apierrors.IsNotFound(err) {
+		return nil, false, nil
+	}
+	if err != nil {
+		return nil, false, err
+	}
+	if len(all) == 1 {
+		maps.Copy(all[0], names) // The response may omit the identifying keys.
+	}
+	found, there = k.among(all, names)
+	return found, there, nil
+}
+
+// among returns the object with the given identifying keys.
+func (k *Kind) among(all []proxmox.Object, names map[string]string) (proxmox.Object, bool) {
+	for _, each := range all {
+		for _, object := range k.parts(each) {
+			if has(object, names) {
+				return object, true
+			}
+		}
+	}
+	return nil, false
+}
+
+func has(object proxmox.Object, names map[string]string) bool {
+	for key, name := range names {
+		if object[key] != name {
+			return false
+		}
+	}
+	return true
+}
+
+// parts returns the objects in an entry of a list, with the keys of the settings.
+func (k *Kind) parts(entry proxmox.Object) []proxmox.Object {
+	if k.Parent != nil {
+		return k.Parent.Children(entry)
+	}
+	return []proxmox.Object{k.decode(entry)}
+}
+
+// decode returns a copy of a list entry with the keys of the settings.
+func (k *Kind) decode(entry proxmox.Object) proxmox.Object {
+	if k.Decode == nil {
+		return entry
+	}
+	entry = maps.Clone(entry)
+	k.Decode(entry)
+	return entry
+}
+
+// read copies an object from PVE into its document. After an import it includes the values that PVE
+// filled in itself.
+func (k *Kind) read(d settings.Document, found proxmox.Object, imported bool, diags *diag.Diagnostics) settings.Document {
+	if k.Reconcile != nil {
+		found = maps.Clone(found)
+		k.Reconcile(d, found)
+	}
+	reader := settings.Reader{Values: found, Purpose: settings.Owning, Filled: imported}
+	if k.Sections != nil {
+		reader.Purpose = settings.Refreshing
+	}
+	d = d.Clone()
+	d.Put(reader.Object(&k.Settings, "", d.Object()))
+	k.onlyType(d, found)
+	if err := reader.Err(); err != nil {
+		diags.AddError("Cannot read "+k.called(d)+": unexpected value in the response of Proxmox VE", err.Error())
+	}
+	return d
+}
