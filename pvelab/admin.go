@@ -258,8 +258,10 @@ func (a *admin) setGuest(w http.ResponseWriter, r *http.Request) {
 		if err == nil && body.CloudInitError != nil {
 			a.lab.faults.FailCloudInit(vmid, *body.CloudInitError)
 		}
-		for unit, state := range body.Services {
-			a.lab.faults.SetService(vmid, unit, state)
+		if err == nil {
+			for unit, state := range body.Services {
+				a.lab.faults.SetService(vmid, unit, state)
+			}
 		}
 		reply(w, body, err)
 	})

@@ -45,7 +45,8 @@ func (n *node) initAPT() {
 }
 
 // AddPackageSource adds an enabled APT source to a node, as if an administrator had written it to
-// /etc/apt/sources.list.d/<file>.sources. The API can add only the standard repositories.
+// /etc/apt/sources.list.d/<file>.sources. The API can add only the standard repositories. The node
+// must exist.
 func (l *Lab) AddPackageSource(node, file, uri, component string) {
 	l.locked(func() {
 		n := l.nodes[node]

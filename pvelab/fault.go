@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"slices"
 	"sync"
 	"time"
 )
@@ -116,8 +117,11 @@ func newFaults(l *Lab) *Faults {
 }
 
 // Add activates a request fault and returns its ID. It fails if Path or Agent is not a valid
-// regular expression.
+// regular expression, or if Drop is not one of its constants.
 func (f *Faults) Add(fault Fault) (int, error) {
+	if !slices.Contains([]Drop{DropNone, DropBefore, DropAfter, DropBody}, fault.Drop) {
+		return 0, fmt.Errorf("fault drop: %q is not one of before, after and body", fault.Drop)
+	}
 	re, err := regexp.Compile("^(?:" + fault.Path + ")$")
 	if err != nil {
 		return 0, fmt.Errorf("fault path: %w", err)

@@ -200,7 +200,16 @@ func TestAdminEndpoint(t *testing.T) {
 	if status, _ := adminCall(t, l, "PUT", "/guests/100", l.AdminToken(), map[string]any{"mute_agent": true}); status != http.StatusOK {
 		t.Errorf("a mute agent: %d", status)
 	}
+	if status, _ := adminCall(t, l, "PUT", "/guests/101", l.AdminToken(), map[string]any{"services": map[string]string{"a": "failed"}, "typo": true}); status != http.StatusBadRequest {
+		t.Errorf("an unknown field: %d", status)
+	}
+	if status, _ := adminCall(t, l, "POST", "/faults", l.AdminToken(), map[string]any{"path": "/version", "drop": "afterwards"}); status != http.StatusBadRequest {
+		t.Errorf("an unknown drop: %d", status)
+	}
 	l.locked(func() {
+		if len(l.services) != 0 {
+			t.Errorf("a rejected request set the services %v", l.services)
+		}
 		if !l.mute[100] || l.deaf[100] {
 			t.Errorf("mute %v, deaf %v", l.mute[100], l.deaf[100])
 		}

@@ -34,6 +34,21 @@ type remote func(ctx context.Context, url string) (*remoteFile, error)
 // madeUpSize is the size of synthetic files in bytes.
 const madeUpSize = 64 << 20
 
+// maxRedirects is the limit of [http.DefaultClient].
+const maxRedirects = 10
+
+// loopbackClient follows redirects only to loopback servers.
+var loopbackClient = &http.Client{CheckRedirect: func(next *http.Request, via []*http.Request) error {
+	if !isLoopback(next.URL) || len(via) >= maxRedirects {
+		return http.ErrUseLastResponse
+	}
+	return nil
+}}
+
+func isLoopback(u *url.URL) bool {
+	return u.Hostname() == "localhost" || net.ParseIP(u.Hostname()).IsLoopback()
+}
+
 // fetch makes real requests only to loopback servers, which belong to tests. For any other host it
 // returns a synthetic file, so the lab needs no network.
 func fetch(ctx context.Context, from string) (*remoteFile, error) {
@@ -41,18 +56,21 @@ func fetch(ctx context.Context, from string) (*remoteFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	if ip := net.ParseIP(parsed.Hostname()); parsed.Hostname() != "localhost" && (ip == nil || !ip.IsLoopback()) {
+	if !isLoopback(parsed) {
 		return &remoteFile{size: madeUpSize}, nil
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, from, nil)
 	if err != nil {
 		return nil, err
 	}
-	response, err := http.DefaultClient.Do(request)
+	response, err := loopbackClient.Do(request)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = response.Body.Close() }()
+	if target, err := response.Location(); err == nil && !isLoopback(target) {
+		return &remoteFile{size: madeUpSize}, nil
+	}
 	if response.StatusCode != http.StatusOK {
 		return &remoteFile{}, errors.New(response.Status)
 	}

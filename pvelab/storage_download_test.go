@@ -34,3 +34,12 @@ func TestDownload(t *testing.T) {
 		runSteps(t, c, []apiStep{{"POST", at, "url=http://x/a.tar&content=vztmpl&filename=a.tar", unpacked}})
 	}
 }
+
+func TestDownloadFollowsRedirectsOnlyToLoopback(t *testing.T) {
+	t.Parallel()
+	for target, follows := range map[string]bool{"http://127.0.0.1:1/a": true, "http://localhost/a": true, "https://images.example.com/a": false} {
+		if err := loopbackClient.CheckRedirect(httptest.NewRequest(http.MethodGet, target, nil), nil); (err == nil) != follows {
+			t.Errorf("a redirect to %s: %v", target, err)
+		}
+	}
+}

@@ -79,6 +79,9 @@ func record(ctx context.Context, args []string, getenv func(string) string, out,
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
+	if flags.NArg() > 0 {
+		return fmt.Errorf("unexpected argument %q: to write the responses to a file, use --out FILE", flags.Arg(0))
+	}
 	r := &recording{out: out}
 	if r.real, err = realNode(getenv); err != nil {
 		return err

@@ -105,6 +105,14 @@ func TestRecord_unset(t *testing.T) {
 	}
 }
 
+func TestRecordRejectsArguments(t *testing.T) {
+	t.Parallel()
+	err := record(t.Context(), []string{"out.jsonl"}, func(string) string { return "" }, io.Discard, io.Discard)
+	if err == nil || !strings.Contains(err.Error(), "--out FILE") {
+		t.Errorf("got %v", err)
+	}
+}
+
 // The token is never sent without TLS or to a redirect's target.
 func TestTokenStaysWithItsEndpoint(t *testing.T) {
 	t.Parallel()

@@ -36,8 +36,12 @@ func (target *Target) Serve(t *testing.T, files map[string]string) string {
 	if server.files == nil {
 		_, port, err := net.SplitHostPort(address)
 		Must(t, err)
+		bind := address
+		if target.Lab == nil {
+			bind = ":" + port // The nodes may reach this machine under a translated address.
+		}
 		// The server runs until the process exits.
-		of := httptest.Server{Listener: listen(t, port), Config: &http.Server{Handler: http.HandlerFunc(answer)}} //nolint:gosec // A test's own.
+		of := httptest.Server{Listener: listen(t, bind), Config: &http.Server{Handler: http.HandlerFunc(answer)}} //nolint:gosec // A test's own.
 		of.Start()
 		server.files = map[string]string{}
 		if server.url = "http://" + address; port == "0" {
@@ -53,10 +57,10 @@ func (target *Target) Serve(t *testing.T, files map[string]string) string {
 }
 
 // listen waits for a port to become free. Another package's tests may hold it until they end.
-func listen(t *testing.T, port string) net.Listener {
+func listen(t *testing.T, address string) net.Listener {
 	t.Helper()
 	for begun := time.Now(); ; time.Sleep(time.Second) {
-		listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", ":"+port)
+		listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", address)
 		if !errors.Is(err, syscall.EADDRINUSE) || time.Since(begun) > 30*time.Minute {
 			Must(t, err)
 			return listener

@@ -169,3 +169,29 @@ func TestAccSchemaIsTheCLIs(t *testing.T) {
 		}
 	}
 }
+
+func TestRequiredAttributesClaimNoDefault(t *testing.T) {
+	t.Parallel()
+
+	required := 0
+	var check func(path string, attributes map[string]*tfjson.SchemaAttribute)
+	check = func(path string, attributes map[string]*tfjson.SchemaAttribute) {
+		for name, attribute := range attributes {
+			if attribute.Required {
+				required++
+			}
+			if attribute.Required && strings.Contains(attribute.Description, "Defaults to") {
+				t.Errorf("%s.%s is required: %s", path, name, attribute.Description)
+			}
+			if nested := attribute.AttributeNestedType; nested != nil {
+				check(path+"."+name, nested.Attributes)
+			}
+		}
+	}
+	for name, resource := range read(t).ResourceSchemas {
+		check(name, resource.Block.Attributes)
+	}
+	if required == 0 {
+		t.Error("no attribute is required")
+	}
+}

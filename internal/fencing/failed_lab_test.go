@@ -93,6 +93,9 @@ func TestFenceNodeHalfDone(t *testing.T) {
 	tries := 0
 	f.Progress = func(line string) {
 		if strings.HasPrefix(line, "VM 102") {
+			if !strings.Contains(line, "stop failed") {
+				t.Errorf("the progress of a failed stop is %q", line)
+			}
 			if tries++; tries == 2 {
 				cancel() // By now, every stop has been requested once.
 			}

@@ -307,7 +307,11 @@ func (n *nodeFence) stop(ctx context.Context, guests []nodeGuest) {
 			n.asked[g.VMID] = n.c.Clock.Now()
 		}
 		done++
-		n.f.tell("%s: stop requested (%d of %d)", g, done, len(guests))
+		outcome := "stop requested"
+		if err != nil {
+			outcome = "stop failed"
+		}
+		n.f.tell("%s: %s (%d of %d)", g, outcome, done, len(guests))
 		return nil
 	})
 }

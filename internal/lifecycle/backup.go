@@ -9,8 +9,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
-// BackUp backs up a guest and returns the backup's volume ID. PVE runs the backups of a node one at
-// a time.
+// BackUp backs up a guest and returns the backup's volume ID, or "" if the storage does not list it
+// to this token. PVE runs the backups of a node one at a time.
 func BackUp(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r proxmox.BackupRequest, progress func(string)) (string, error) {
 	var node string
 	_, err := performAt(ctx, c, limiter.Site{Node: guest.Node, Storages: []string{r.Storage}}, guest, nil, func(own *proxmox.Owned) error {

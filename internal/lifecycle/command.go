@@ -238,7 +238,7 @@ const DefaultShutdownTimeout = 3 * time.Minute
 // cover unmanaged ones.
 func CommandContainer(ctx context.Context, c *proxmox.Client, p PowerCommand) error {
 	if p.Verb == VerbPause || p.Verb == VerbResume {
-		return &UnfitError{Command: string(p.Verb), Reason: ErrNoPause.Error()}
+		return &UnfitError{Command: string(p.Verb), Never: true, Reason: ErrNoPause.Error()}
 	}
 	guest, err := marked(ctx, c, guestconfig.KindContainer, p.VMID, p.UID)
 	if err != nil {

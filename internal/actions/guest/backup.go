@@ -1,6 +1,7 @@
 package guest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -88,7 +89,7 @@ var backup = &work{
 			Notes: text(ctx, config, "notes"), Protected: flag(ctx, config, "protected"), Keep: retention(ctx, config),
 		}, say)
 		if err == nil {
-			say(fmt.Sprintf("%s is backed up: %s", guest, made))
+			say(fmt.Sprintf("%s is backed up: %s", guest, cmp.Or(made, "the storage does not list the backup to this token")))
 		}
 		return err
 	},

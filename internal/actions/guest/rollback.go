@@ -1,6 +1,7 @@
 package guest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -47,7 +48,7 @@ var rollback = &work{
 		case err != nil:
 			explain.AddError(diags, "list the snapshots of "+guest.String(), err)
 		case !slices.Contains(names, name):
-			diags.AddAttributeWarning(path.Root("snapshot"), fmt.Sprintf("%s has no snapshot %q yet", guest, name), "Existing snapshots: "+strings.Join(names, ", ")+".")
+			diags.AddAttributeWarning(path.Root("snapshot"), fmt.Sprintf("%s has no snapshot %q yet", guest, name), "Existing snapshots: "+cmp.Or(strings.Join(names, ", "), "none")+". The rollback fails unless this run creates it first.")
 		default:
 			checkMostRecent(ctx, client, guest, all, name, diags)
 		}

@@ -10,8 +10,7 @@ import (
 	"strings"
 )
 
-// Most of PVE's errors can be distinguished only by their text. This file is the only place that
-// matches those texts, which come from responses of PVE 9.2 and 8.4.
+// The texts of PVE's error responses, from PVE 9.2 and 8.4. All of them are listed here.
 var (
 	textNotFound = regexp.MustCompile(`Configuration file '[^']*' does not exist` +
 		`|unable to find configuration file for VM` +

@@ -44,6 +44,8 @@ func (e *Error) explanation() string {
 		return "401 No ticket: PVE found no credentials in the request; a proxy in between may have removed them"
 	case textCSRF.MatchString(e.Reason):
 		return "401 " + e.Reason
+	case strings.HasSuffix(e.Path, "/access/ticket"):
+		return "401 " + e.Reason + " PVE does not accept the login: the user name or password is wrong, or the user is disabled, expired or deleted"
 	default:
 		return "401 " + e.Reason + " PVE does not accept the API token: its ID or secret is wrong, or the token or its user is disabled, expired or deleted"
 	}
@@ -58,7 +60,11 @@ type TaskError struct {
 }
 
 func (e *TaskError) Error() string {
-	return fmt.Sprintf("task %s of %s on node %s failed: %s", e.UPID.Type, e.UPID.ID, e.UPID.Node, e.ExitStatus)
+	task := e.UPID.Type
+	if e.UPID.ID != "" {
+		task += " of " + e.UPID.ID
+	}
+	return fmt.Sprintf("task %s on node %s failed: %s", task, e.UPID.Node, e.ExitStatus)
 }
 
 // LostAnswerError reports that the response to a mutation was lost, so PVE may or may not have
@@ -84,12 +90,16 @@ func (e *LateError) Error() string {
 
 // InterruptedError reports that the wait for a task ended early. The task may still be running.
 type InterruptedError struct {
+	// UPID is zero if the response that names the task never arrived.
 	UPID codec.UPID
 	// Err is the context's error.
 	Err error
 }
 
 func (e *InterruptedError) Error() string {
+	if e.UPID.IsZero() {
+		return fmt.Sprintf("stopped waiting for a task that Proxmox VE may have started: %v", e.Err)
+	}
 	return fmt.Sprintf("stopped waiting for task %s, which may still be running: %v", e.UPID, e.Err)
 }
 

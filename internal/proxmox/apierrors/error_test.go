@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
 // predicates contains all the functions that classify an error.
@@ -153,5 +155,18 @@ func TestErrorText(t *testing.T) {
 	}
 	if !errors.Is(&InterruptedError{Err: context.DeadlineExceeded}, context.DeadlineExceeded) {
 		t.Error("the context's error is not found in an interruption")
+	}
+}
+
+func TestErrorsNameOnlyWhatIsKnown(t *testing.T) {
+	t.Parallel()
+	for want, err := range map[string]error{
+		"task imgcopy on node pve1 failed: full":  &TaskError{UPID: codec.UPID{Type: "imgcopy", Node: "pve1"}, ExitStatus: "full"},
+		"a task that Proxmox VE may have started": &InterruptedError{Err: context.Canceled},
+		"does not accept the login":               &Error{Status: http.StatusUnauthorized, Method: http.MethodPost, Path: "/access/ticket"},
+	} {
+		if !strings.Contains(err.Error(), want) {
+			t.Errorf("%q lacks %q", err, want)
+		}
 	}
 }

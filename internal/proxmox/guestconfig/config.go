@@ -16,7 +16,7 @@ type Config struct {
 	Kind Kind
 	Node string
 	VMID int
-	// Current contains the values in effect. When read by [VMService.Config], pending changes are
+	// Current contains the values in effect. When read from the config endpoint, pending changes are
 	// merged in and Pending is empty.
 	Current map[string]string
 	// Pending contains the values that take effect at the guest's next start.

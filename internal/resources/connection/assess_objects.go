@@ -9,6 +9,7 @@ import (
 
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -35,13 +36,25 @@ func (a *assessment) examineStorages(ctx context.Context) {
 		for _, node := range a.online {
 			list, err := a.client.View.Storages(ctx, node)
 			if err != nil {
-				verdict.unknown(node, "does not respond")
+				verdict.unknown(node, whyUnlisted("storages", err))
 				continue
 			}
 			a.judgeStorage(ctx, verdict, node, list, a.storages[name])
 		}
 		verdict.conclude(a, "storage", name)
 	}
+}
+
+// whyUnlisted explains a failed read of a node's list. Network errors get one text, because their
+// details vary from run to run and the reason is stored in the state.
+func whyUnlisted(what string, err error) string {
+	if apierrors.IsPermission(err) {
+		return "the token may not list the " + what
+	}
+	if apierrors.IsUnavailable(err) {
+		return "does not respond"
+	}
+	return fmt.Sprintf("listing the %s failed: %v", what, err)
 }
 
 func (a *assessment) judgeStorage(ctx context.Context, v *verdict, node string, list []proxmox.NodeStorage, class storageClass) {
@@ -88,7 +101,7 @@ func (a *assessment) examineNetworks(ctx context.Context) {
 		for _, node := range a.online {
 			list, err := a.client.View.Bridges(ctx, node)
 			if err != nil {
-				verdict.unknown(node, "does not respond")
+				verdict.unknown(node, whyUnlisted("bridges", err))
 				continue
 			}
 			i := slices.IndexFunc(list, func(each proxmox.Interface) bool { return each.Name == bridge })

@@ -1,6 +1,7 @@
 package connection
 
 import (
+	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -303,5 +305,18 @@ func TestIdentity(t *testing.T) {
 				t.Error("a pool was made")
 			}
 		})
+	}
+}
+
+func TestFailedListKeepsItsCause(t *testing.T) {
+	t.Parallel()
+	for want, err := range map[string]error{
+		"the token may not list the storages": &apierrors.Error{Status: http.StatusForbidden},
+		"does not respond":                    &apierrors.ConnectionError{Err: errors.New("connection refused")},
+		"out of memory":                       &apierrors.Error{Status: http.StatusInternalServerError, Message: "out of memory"},
+	} {
+		if got := whyUnlisted("storages", err); !strings.Contains(got, want) {
+			t.Errorf("%v is explained as %q", err, got)
+		}
 	}
 }

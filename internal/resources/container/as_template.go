@@ -120,7 +120,7 @@ func (d *containerDraft) checkAsTemplate() {
 		d.Diags.AddAttributeError(settings.At(name), fmt.Sprintf("A container template cannot have %s", name), reason+" Remove it, or set it on the clones.")
 	}
 	for _, name := range []string{"ha", "replication", "wait_for", "reinstall", "linked_clone"} {
-		if value := d.Config.Values[name]; !settings.IsNull(value) && !value.Equal(types.BoolValue(false)) {
+		if value := d.Config.Values[name]; !settings.IsNull(value) && !value.Equal(types.BoolValue(false)) && !value.Equal(types.StringValue(guests.WaitNone)) {
 			refuse(name, "A template never runs, and has its own volumes, which never change.")
 		}
 	}

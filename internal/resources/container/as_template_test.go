@@ -90,7 +90,7 @@ func TestTemplateRefusals(t *testing.T) {
 	lab.NextRun(t)
 	wantRefused(t, guest, golden(thick, nil), "root_volume", "cannot hold a container template")
 
-	apply(t, guest, golden("shared-nfs", nil))
+	apply(t, guest, golden("shared-nfs", object{"wait_for": "none"}))
 	do(t, lab, "POST", "/nodes/pve1/lxc", "vmid", "100", "ostemplate", oldTemplate, "rootfs", "local-lvm:1")
 	lab.NextRun(t)
 	wantRefused(t, lab.Manage(t, "proxmox_container"), linked(nil), "linked_clone", "of type nfs")

@@ -111,7 +111,7 @@ func (d *containerDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 		d.Diags.AddAttributeError(here, "Cannot change unprivileged when restoring a backup", "A restored container is as privileged as the one in its backup. Remove unprivileged, or restore another backup.")
 	}
 	if refusal := binds(backup.Mounts()); refusal != "" && !c.Client.IsRoot() {
-		d.Diags.AddAttributeError(settings.At("restore_from"), "The container in the backup cannot be restored", "An API token cannot restore a container with bind mounts or devices: "+refusal+".")
+		d.Diags.AddAttributeError(settings.At("restore_from"), "The container in the backup cannot be restored", "Only root@pam, logged in with a password, can restore a container with bind mounts or devices: "+refusal+".")
 	}
 	var lacking []string
 	for slot, mount := range d.Elements("mount_points") {

@@ -28,10 +28,8 @@ type option struct {
 	scopes    []proxmox.FirewallKind
 	// usual is PVE's default.
 	usual string
-	// closed is the more restrictive value of a boolean option, or "" if neither is. policy marks
-	// options that decide after all rules.
+	// closed is the more restrictive value of a boolean option, or "" if neither is.
 	closed string
-	policy bool
 	// words are the valid values of a string; least and most are the limits of a number.
 	words       []string
 	least, most int64
@@ -54,9 +52,9 @@ const keyEnable = "enable"
 var options = []option{
 	{name: "enabled", key: keyEnable, scopes: everywhere, about: "Whether the firewall is enabled. A guest's firewall takes effect only if the cluster's is enabled too, and only on network devices with `firewall = " +
 		"true`. Defaults to `false` for guests and the cluster, and to `true` for nodes."},
-	{name: "policy_in", key: "policy_in", kind: text, scopes: slices.Concat(guests, cluster), usual: "DROP", policy: true, words: policies, about: "The action for incoming traffic that no rule matches. Defaults to `DROP`."},
-	{name: "policy_out", key: "policy_out", kind: text, scopes: slices.Concat(guests, cluster), usual: "ACCEPT", policy: true, words: policies, about: "The action for outgoing traffic that no rule matches. Defaults to `ACCEPT`."},
-	{name: "policy_forward", key: "policy_forward", kind: text, scopes: cluster, usual: "ACCEPT", policy: true, words: []string{"ACCEPT", "DROP"}, about: "The action for forwarded traffic that no rule matches. Defaults to `ACCEPT`."},
+	{name: "policy_in", key: "policy_in", kind: text, scopes: slices.Concat(guests, cluster), usual: "DROP", words: policies, about: "The action for incoming traffic that no rule matches. Defaults to `DROP`."},
+	{name: "policy_out", key: "policy_out", kind: text, scopes: slices.Concat(guests, cluster), usual: "ACCEPT", words: policies, about: "The action for outgoing traffic that no rule matches. Defaults to `ACCEPT`."},
+	{name: "policy_forward", key: "policy_forward", kind: text, scopes: cluster, usual: "ACCEPT", words: []string{"ACCEPT", "DROP"}, about: "The action for forwarded traffic that no rule matches. Defaults to `ACCEPT`."},
 	{name: "dhcp", key: "dhcp", scopes: guests, usual: "0", closed: "0", about: "Whether to allow DHCP regardless of the rules. Defaults to `false`."},
 	{name: "ndp", key: "ndp", scopes: slices.Concat(guests, nodes), usual: "1", closed: "0", about: "Whether to allow IPv6 neighbor discovery (NDP) regardless of the rules."},
 	{name: "radv", key: "radv", scopes: guests, usual: "0", closed: "0", about: "Whether the guest may send IPv6 router advertisements. Defaults to `false`."},

@@ -281,7 +281,7 @@ func TestPlansTell(t *testing.T) {
 	if plan == nil {
 		t.Fatal(diagnostics)
 	}
-	diagnostics.Warnings().Says(t, "does not filter net0", "1 rules of vm/20000 are removed")
+	diagnostics.Warnings().Says(t, "does not filter net0", "1 rule of vm/20000 will be removed")
 	for _, owned := range []object{
 		{"options": enabled, "ownership": "tagged", "tag": "mine", "rules": []any{}},
 		{"options": enabled, "rules": []any{allow(object{"enabled": false}), allow(nil)}},

@@ -82,9 +82,13 @@ func interrupted(err error) (explanation, bool) {
 	if !errors.As(err, &wait) {
 		return explanation{}, false
 	}
+	said := fmt.Sprintf("The task %s may still be running: %v.", wait.UPID, wait.Err)
+	if wait.UPID.IsZero() {
+		said = fmt.Sprintf("The request was sent, and Proxmox VE may have started its task: %v.", wait.Err)
+	}
 	return explanation{
 		cause:  "stopped waiting for a task that may still be running",
-		said:   fmt.Sprintf("The task %s may still be running: %v.", wait.UPID, wait.Err),
+		said:   said,
 		remedy: "Nothing is lost: the task continues in Proxmox VE, and the next apply checks its result. If the wait timed out, increase the resource's timeouts.",
 	}, true
 }

@@ -7,7 +7,6 @@ import (
 
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // ownership explains why a guest may not be changed.
@@ -22,7 +21,7 @@ func ownership(err error) (explanation, bool) {
 			said:  Sentence(abandoned.Error()),
 			remedy: fmt.Sprintf("An API token cannot remove this lock. As root on node %[1]s, run `%[2]s unlock %[3]d`; if the guest is incomplete and not needed, also "+
 				"run `%[2]s destroy %[3]d`. Then apply again.",
-				abandoned.Node, toolOf(abandoned.Kind), abandoned.VMID),
+				abandoned.Node, abandoned.Kind.Tool(), abandoned.VMID),
 		}, true
 	}
 	if !errors.As(err, &refusal) {
@@ -104,14 +103,6 @@ func boundary(err error) (explanation, bool) {
 	default:
 		return explanation{}, false
 	}
-}
-
-// toolOf returns the node's command-line tool for a kind of guest.
-func toolOf(kind guestconfig.Kind) string {
-	if kind == guestconfig.KindContainer {
-		return "pct"
-	}
-	return "qm"
 }
 
 func standingCause(refusal *proxmox.OwnershipError) string {
